@@ -11,14 +11,14 @@ fn main() {
     );
 }
 
-/// Returns the abbreviated commit hash in parentheses. Returns `None` outside a Git checkout. Also returns `None` in
-/// debug builds, which would otherwise be rebuilt after every commit.
+/// Returns the abbreviated commit hash in parentheses, or `None` outside a Git checkout. Debug builds also get `None`,
+/// because embedding the hash would force a rebuild after every commit.
 fn commit_suffix() -> Option<String> {
     if std::env::var("PROFILE").as_deref() != Ok("release") {
         return None;
     }
     let commit = run_git(&["rev-parse", "--short=10", "HEAD"])?;
-    // The reflog of HEAD changes with every commit and checkout.
+    // Git updates the reflog of HEAD on every commit and checkout, so watch that file to keep the hash current.
     let reflog_path = run_git(&["rev-parse", "--git-path", "logs/HEAD"])?;
     if Path::new(&reflog_path).exists() {
         println!("cargo::rerun-if-changed={reflog_path}");

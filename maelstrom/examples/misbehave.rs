@@ -1,18 +1,20 @@
-//! A node that misbehaves in the way selected by its first argument, to show how Eddy reacts.
+//! A node that misbehaves on purpose, to show how the test harness Eddy reacts. The first command-line argument selects
+//! the misbehavior.
 //!
 //! ```sh
 //! cargo build -p eddy --examples
 //! cargo run -p eddy -- test -w echo --bin target/debug/examples/misbehave -- garbage
 //! ```
 //!
-//! It implements the protocol without the runtime, as a node in another language would.
+//! The node implements Maelstrom's protocol directly, as a node in another language would. It does not use the
+//! `glomers` library.
 #![allow(clippy::print_stdout, reason = "nodes send messages on stdout")]
 
 use std::io::{BufRead, Write};
 
 use serde_json::{Value, json};
 
-/// The ways in which the node can misbehave. With the argument `nothing`, the node behaves correctly.
+/// The valid arguments, as listed in the error message. The argument `nothing` makes the node behave correctly.
 const MISBEHAVIORS: &str = "\
     nothing, exit (after five requests), garbage (a line that is not a message before every fifth \
     answer), stranger (a message to an unknown node before every fifth answer), extra (an extra field in \

@@ -29,8 +29,10 @@ pub fn usage_error(problem: impl fmt::Display) -> anyhow::Error {
     UsageError(format!("{problem:#}")).into()
 }
 
-/// Returns the exit code of a command that ran these suites: [`EXIT_CRASH`] if a suite is incomplete, 0 if every suite
-/// passed or failed only because the machine was overloaded, and 1 otherwise.
+/// Returns the exit code for the results of several test suites.
+///
+/// The code is [`EXIT_CRASH`] if any suite did not finish. Otherwise it is 1 if any suite failed, and 0 if all suites
+/// passed. A suite that failed only because the machine was overloaded counts as passed.
 pub fn exit_code(results: &[SuiteResult]) -> u8 {
     if results.iter().any(SuiteResult::is_incomplete) {
         EXIT_CRASH
@@ -43,8 +45,10 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
     }
 }
 
-/// Returns the exit code of `eddy test -w`, which is the code that Maelstrom would return for the worst verdict among
-/// the runs. If a run aborted and no run is invalid, returns [`EXIT_CRASH`] instead.
+/// Returns the exit code of `eddy test -w WORKLOAD`, which imitates Maelstrom.
+///
+/// The code is normally Maelstrom's exit code for the worst verdict among the runs. If a run aborted, the code is
+/// [`EXIT_CRASH`] instead, but an invalid verdict still takes precedence.
 pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
     let runs = &result.runs;
     let worst_verdict = runs
@@ -56,7 +60,8 @@ pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
     if is_aborted && worst_verdict != Verdict::Invalid {
         EXIT_CRASH
     } else if worst_verdict == Verdict::Valid && runs.iter().any(RunResult::has_failed) {
-        // With `--deny-warnings`, a valid run fails if it has warnings.
+        // Every verdict is valid, but a run failed anyway. This happens if `--deny-warnings` is set and the run has
+        // warnings.
         Verdict::Invalid.exit_code()
     } else {
         worst_verdict.exit_code()

@@ -1,7 +1,7 @@
 //! The HTTP server for Eddy's web pages.
 //!
-//! The `hyper` crate implements the protocol. Each connection has its own thread, which blocks on its [`Socket`], so a
-//! slow response does not delay other connections.
+//! The `hyper` crate implements the protocol. Each connection has its own thread, which does blocking I/O on a
+//! [`Socket`]. A slow response therefore does not delay other connections.
 
 mod hosts;
 mod socket;
@@ -52,8 +52,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The request handler of a server.
 pub(crate) trait Site: Send + Sync + 'static {
-    /// Validates a request's method, URL and headers, and returns the path to pass to the `answer` method of this
-    /// trait.
+    /// Decides whether to accept a request, based on its method, URL and headers. Returns the path that the server then
+    /// passes to `answer`.
     ///
     /// # Errors
     ///
@@ -101,7 +101,7 @@ impl Response {
         Response::with_body(TEXT, reason.to_owned()).with_status(status)
     }
 
-    /// Redirects to the same address with a trailing slash, so that relative links work.
+    /// Redirects to `address` with a slash appended. Relative links in a directory page need that trailing slash.
     pub fn redirect_with_slash(address: &str) -> Response {
         let response = Response::text_error(301, "The address must end with a slash.");
         response.with_header(LOCATION, &format!("{address}/"))
@@ -132,7 +132,8 @@ impl Response {
     }
 
     fn with_header(mut self, name: HeaderName, value: &str) -> Response {
-        // A path from a client may contain bytes that are invalid in a header.
+        // The value may be a path from a client, and so may contain bytes that are invalid in a header. In that case,
+        // omit the header.
         if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
             self.0.headers_mut().insert(name, value);
         }
@@ -142,8 +143,8 @@ impl Response {
 
 /// A source of server-sent events.
 pub(crate) trait Events {
-    /// Returns the text of the next event, or `None` after the last event. If no event is ready, returns `Pending` and
-    /// wakes `waker` when the next event arrives.
+    /// Returns the text of the next event, or `None` after the last event. If no event is ready, returns `Pending`. The
+    /// source then wakes `waker` when the next event arrives.
     fn next(&mut self, waker: &Waker) -> Poll<Option<Bytes>>;
 }
 
@@ -171,7 +172,7 @@ impl Server {
     pub fn run(&self, site: impl Site) {
         let site = Arc::new(site);
         for connection in self.0.incoming() {
-            // Accepting fails if no file descriptor is free. Retry, since the kernel keeps the connection queued.
+            // `accept` fails if no file descriptor is free. Retry, since the kernel keeps the connection queued.
             let Ok(connection) = connection else {
                 thread::sleep(RETRY_INTERVAL);
                 continue;
@@ -181,13 +182,15 @@ impl Server {
                 thread::sleep(RETRY_INTERVAL);
             }
             let site = Arc::clone(&site);
-            // If the thread cannot be spawned, the connection is closed. Errors are ignored when a client disconnects.
+            // Two errors are ignored here. If the thread cannot be spawned, the connection is simply closed. If `serve`
+            // fails, the client has disconnected or timed out.
             let _ = thread::Builder::new().spawn(move || serve(connection, &*site));
         }
     }
 }
 
-/// Returns how many connections may be open. Half of the file descriptors are reserved for request handlers.
+/// Returns the maximum number of open connections. Connections may use at most half of the process's file descriptors,
+/// because request handlers need descriptors too.
 fn connections_max() -> u64 {
     let file_limit = getrlimit(Resource::Nofile).current;
     file_limit.map_or(CONNECTIONS_MAX, |file_limit| {
@@ -204,7 +207,7 @@ fn serve(connection: TcpStream, site: &impl Site) -> io::Result<()> {
         .half_close(true)
         .title_case_headers(true)
         .serve_connection(&socket, service);
-    // Even after an error, the client may still need to read the last response.
+    // Ignore any error, and close the socket normally. The client may still need to read the last response.
     let _ = socket.drive(pin!(connection));
     socket.close()
 }

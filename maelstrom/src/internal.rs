@@ -1,5 +1,5 @@
-//! Internals that are exported for Eddy's own benchmarks and tests. They may change without notice, so other crates
-//! should not use them.
+//! Internal items that are public only for Eddy's own benchmarks and tests. These items may change without notice, so
+//! other crates should not use them.
 
 pub use crate::harness::{reference_run, reference_seeds};
 pub use crate::report::{RunSummary, write};

@@ -3,13 +3,14 @@
 //!
 //! # Test a node
 //!
-//! [`Test`] runs a workload against a program in any language, or against a [`glomers::Node`] in virtual time. To test
-//! a node, you need only the [`eddy_bench`] crate, whose documentation begins with a complete example.
+//! [`Test`] runs a workload against a program in any language, or against a [`glomers::Node`] in virtual time. `Test`
+//! is re-exported from the [`eddy_bench`] crate, which is all that you need to test a node. That crate's documentation
+//! begins with a complete example.
 //!
 //! # Extend Eddy
 //!
-//! [`Workbench`] lets you build the `eddy` program with your own workloads and faults. The guide
-//! `docs/your-own-workload.md` shows how.
+//! The [`Workbench`] type represents the whole `eddy` program. Use it to build a version of the program that includes
+//! your own workloads and faults. The guide `docs/your-own-workload.md` shows how.
 //!
 //! | to add | implement or use |
 //! |---|---|
@@ -23,13 +24,15 @@
 //!
 //! A workload's [`generator`] decides which operation a client performs next. The client turns the operation into a
 //! message, the simulated network (module [`net`]) may delay or drop the message, and the node replies. Invocations and
-//! completions form the [`history`], which the [`check`] module verifies. Histories and results hold EDN values (module
-//! [`edn`]), as in Maelstrom's files.
+//! completions form the [`history`], which the [`check`] module verifies. Like Maelstrom, Eddy represents histories and
+//! results as EDN values (module [`edn`]).
 
 #![deny(clippy::print_stderr)]
 
-/// Includes files as (name, content) pairs. For example, `"assets/player": "clock.js" "keys.js";` includes two files
-/// from that directory, relative to the source file.
+/// Embeds files in the program, as an array of (name, content) pairs. Each directory is relative to the source file
+/// that calls the macro.
+///
+/// For example, `"assets/player": "clock.js" "keys.js";` embeds two files from the directory `assets/player`.
 macro_rules! files {
     ($($directory:literal: $($name:literal)+;)+) => {
         [$($(($name, include_str!(concat!($directory, "/", $name)))),+),+]

@@ -10,13 +10,13 @@ pub const LINE_WIDTH: usize = 100;
 /// The indentation of a note below a row.
 const NOTE_INDENT: &str = "    ";
 
-/// A table with a header row. A text cell may span several lines.
+/// A table with a header row. The text in a cell may have several lines.
 pub struct Table<Cell = String> {
     header: Vec<String>,
     rows: Vec<Vec<Cell>>,
     /// The columns that hold numbers, which are right-aligned.
     numeric_columns: Range<usize>,
-    /// The minimum widths of the leading columns in plain-text output.
+    /// The minimum width of each column in plain-text output. Columns beyond the end of this list have no minimum.
     min_widths: Vec<usize>,
 }
 
@@ -46,9 +46,9 @@ impl<Cell> Table<Cell> {
 }
 
 impl<Cell: Render> Table<Cell> {
-    /// Returns the table as HTML. The first cell of a row is its heading.
+    /// Returns the table as HTML. The first cell of each row becomes a row header (`<th>`).
     pub fn to_html(&self) -> Markup {
-        // The style sheet right-aligns cells of the class `n` (number).
+        // The style sheet right-aligns cells that have the CSS class `n`, which stands for "number".
         let class = |column: usize| self.numeric_columns.contains(&column).then_some("n");
         html! {
             div.scroll { table {
@@ -74,7 +74,7 @@ impl Table {
         self.push([wrap_text(text, NOTE_INDENT)]);
     }
 
-    /// Adds a command or a path below the last row. The text is not wrapped, so that it can be copied.
+    /// Adds a note, such as a command or a path, below the last row. The note stays on one line for easy copying.
     pub fn push_unwrapped_note(&mut self, text: &str) {
         self.push([format!("{NOTE_INDENT}{text}")]);
     }
@@ -140,7 +140,7 @@ impl Table {
     }
 }
 
-/// Formats lines of cells as text with aligned columns. Lines may have different numbers of cells.
+/// Formats `lines` as text with aligned columns. Each line is a list of cells, and the lists may differ in length.
 pub fn align_columns(lines: &[Vec<String>]) -> String {
     align_with_options(lines, &(0..0), &[])
 }
@@ -154,7 +154,7 @@ fn align_with_options(
     let width = |column: usize| {
         lines
             .iter()
-            // A title or a note is alone on its line, and does not affect column widths.
+            // A line with a single cell is a title or a note, so it does not affect the column widths.
             .filter(|line| line.len() > 1)
             .filter_map(|line| line.get(column))
             .map(|cell| cell.chars().count())
@@ -193,7 +193,7 @@ pub fn wrap_text(text: &str, indent: &str) -> String {
     textwrap::fill(text, options)
 }
 
-/// Escapes Markdown syntax in a cell, because the cell may contain output from a node.
+/// Escapes Markdown syntax in a cell. A cell may contain arbitrary text, such as the output of a node under test.
 fn escape_markdown(text: &str) -> String {
     let mut escaped = String::new();
     for c in text.chars() {

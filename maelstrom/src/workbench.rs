@@ -6,7 +6,8 @@ use crate::cli;
 use crate::nemesis::{FaultSpec, Faults};
 use crate::workload::{Workload, Workloads};
 
-/// The whole `eddy` program, which you can extend with your own workloads and faults.
+/// A builder for the `eddy` command-line program. Use it to create your own binary with additional workloads and
+/// faults. In this example, `Bank` stands for a workload of your own:
 ///
 /// ```no_run
 /// # use eddy::workload::Echo as Bank;
@@ -21,7 +22,7 @@ pub struct Workbench {
 }
 
 impl Workbench {
-    /// Creates the workbench with the built-in workloads.
+    /// Creates a `Workbench` that has only the built-in workloads and faults.
     pub fn new() -> Workbench {
         Workbench::default()
     }
@@ -46,7 +47,7 @@ impl Workbench {
         self
     }
 
-    /// Parses the arguments of this process and runs the command.
+    /// Parses the command-line arguments, runs the requested subcommand, and returns its exit code.
     pub fn main(self) -> ExitCode {
         cli::run(std::env::args_os(), &self)
     }

@@ -44,7 +44,8 @@
 //! });
 //! ```
 //!
-//! A failing test prints the anomaly, the smallest run that reproduces it, and the command that replays the seed.
+//! When a test fails, it prints the anomaly, a minimized run that reproduces the anomaly, and a command that replays
+//! the failing seed.
 //!
 //! # Where to start
 //!
@@ -58,13 +59,14 @@
 //! | choose a workload, or write one | [`workload`], with [`generator`] and [`check`] |
 //! | choose a fault, or write one | [`nemesis`], with [`net`] |
 //!
-//! The `eddy` crate adds the command line and HTML reports, and re-exports these modules under the same paths. To test
-//! a node, you need only this crate.
+//! The `eddy` crate adds a command-line interface and HTML reports. It also re-exports this crate's modules under the
+//! same names. To test a node, you need only this crate.
 
 #![deny(clippy::print_stderr)]
 
-// The source is layered: four module groups build on `support`. Each group imports only from the groups declared above
-// it, and `tests/bench/layers.rs` enforces this. Paths omit the group: `crate::net`, not `crate::cluster::net`.
+// The five modules below are layers, listed from lowest to highest. A layer may import only from lower layers, and
+// `tests/bench/layers.rs` enforces this rule. Each layer's submodules are re-exported at the crate root, so write
+// `crate::net` instead of `crate::cluster::net`.
 
 mod support;
 

@@ -1,4 +1,4 @@
-//! Data types that describe charts. Checkers provide the data, and the report renders all charts in a uniform style.
+//! Data types that describe charts. Checkers provide the data, and the HTML report draws all charts in a uniform style.
 
 use std::time::Duration;
 
@@ -17,14 +17,15 @@ pub enum Chart {
         /// The points in time to highlight.
         marks: Vec<Mark>,
     },
-    /// Time intervals, grouped into rows. For example, each row can show the terms of one leader.
+    /// Time intervals, grouped into rows. For example, each row can show the periods in which one node was the leader.
     Spans {
         /// The title.
         title: String,
         /// The intervals, in any order.
         spans: Vec<Span>,
     },
-    /// Groups of samples side by side, as histograms and box plots on one axis.
+    /// A comparison of several groups of samples. Each group is drawn as a histogram and a box plot, and all groups
+    /// share one axis.
     Distribution {
         /// The title.
         title: String,
@@ -42,7 +43,8 @@ pub struct Series {
     pub name: String,
     /// The points in time order. Times are relative to the start of the run.
     pub points: Vec<(Duration, f64)>,
-    /// Whether a value holds until the next point (a step chart), like an inventory level.
+    /// Whether this is a step chart, in which each value stays constant until the next point. For example, an inventory
+    /// level changes in steps.
     pub stepped: bool,
 }
 

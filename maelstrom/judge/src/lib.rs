@@ -1,14 +1,15 @@
 //! Checkers that turn a history of concurrent operations into a verdict.
 //!
 //! A [`history`] records the requests and responses of clients. The checkers in [`check`] decide whether a correct
-//! system could have produced those responses. If not, they report the operations that prove the violation. The
-//! checkers need neither a network nor a clock, so a history can come from Maelstrom, from Jepsen, or from your own
-//! test.
+//! system could have produced those responses. When a checker finds a violation, it reports the operations that prove
+//! it. The checkers need neither a network nor a clock, so a history can come from Maelstrom, from Jepsen, or from your
+//! own test.
 //!
 //! # In a test
 //!
-//! Specify the object under test with a step function, which returns the states that can follow an operation. Then
-//! record the clients' operations:
+//! First, describe the correct behavior of your object with a `step` function. Given a state and an operation, the
+//! function returns every possible next state. An empty list means that the operation's response is impossible. Then
+//! record the clients' operations and check them:
 //!
 //! ```
 //! use eddy_judge::check::object::{Model, Recorder};
@@ -17,7 +18,7 @@
 //!
 //! impl Model for Counter {
 //!     type State = i64;
-//!     type Op = (i64, Option<i64>); // the delta, and the returned sum if there was a response
+//!     type Op = (i64, Option<i64>); // (amount to add, sum in the response or None if there was no response)
 //!
 //!     fn initial(&self) -> i64 { 0 }
 //!
@@ -30,20 +31,20 @@
 //! let history = Recorder::new();
 //! history.invoke(0, 2);      // process 0 adds 2
 //! history.invoke(1, 3);      // process 1 adds 3 at the same time
-//! history.complete(1, 5);
-//! history.complete(0, 2);
+//! history.complete(1, 5);    // process 1 receives the sum 5
+//! history.complete(0, 2);    // process 0 receives the sum 2
 //! history.check(&Counter).assert_valid();
 //! ```
 //!
-//! [`check::object`] has examples of a queue shared by threads and of a store in a simulator.
+//! [`check::object`] has two more examples: a queue that several threads share, and a store that runs in a simulator.
 //!
-//! # Files
+//! # Checking a history file
 //!
 //! [`history::read_file`] reads the EDN or JSON histories of Jepsen and other tools. [`check::models`] checks a history
-//! against a named model, such as `register`, `queue` or `list-append`, as `eddy check` does. Each checker is also
-//! available as a function that returns its detailed results.
+//! against a named model, such as `register`, `queue` or `list-append`. The command `eddy check` does the same. To get
+//! a checker's detailed results, call its function directly.
 //!
-//! Values are represented as [`edn`], the format of Maelstrom's files.
+//! The values in a history use the types in module [`edn`]. EDN is the data format of Maelstrom's files.
 
 pub mod chart;
 pub mod check;

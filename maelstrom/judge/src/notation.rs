@@ -3,17 +3,17 @@
 use crate::edn::{self, Value};
 use crate::history::{History, Operation, read_edn};
 
-/// Parses a history that has one entry per line:
+/// Parses a history that has one entry per line. Each line has the form `PROCESS KIND F VALUE`, optionally followed by
+/// more `:field value` pairs. For example:
 ///
 /// ```text
-/// PROCESS KIND F VALUE [:field value …]
 /// 0 invoke add 1
 /// 0 ok add 1
 /// 1 invoke read nil :final? true
 /// ```
 ///
-/// `F` is the name of the function. An entry may have an explicit `:time` in nanoseconds. By default, the entries are
-/// 10 ms apart, starting at zero.
+/// `F` is the name of the operation, which Jepsen calls `:f`. An entry may have an explicit `:time` in nanoseconds. By
+/// default, the entries are 10 ms apart, starting at zero.
 pub fn history(text: &str) -> History {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     let maps: Vec<String> = lines

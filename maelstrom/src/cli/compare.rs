@@ -11,8 +11,8 @@ use crate::report::{Comparison, RunDirectory, find_runs};
 
 #[derive(Args)]
 pub(super) struct CompareOptions {
-    /// The directories of two or more runs, such as store/latest. Changes are relative to the first [default: the
-    /// newest run in ./store, and the run of the same workload before it]
+    /// The directories of two or more runs, such as store/latest. The first run is the baseline [default: the newest
+    /// run in ./store, compared with the previous run of its workload]
     #[arg(value_name = "RUN")]
     runs: Vec<PathBuf>,
 
@@ -59,7 +59,8 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the two most recent runs of the workload that ran last, oldest first.
+/// Finds the newest run in `store`, and the previous run of the same workload. Returns their paths as
+/// `[previous, newest]`.
 fn newest_pair(store: &Path) -> Result<Vec<PathBuf>> {
     let runs = find_runs(store);
     let Some((newest, older_runs)) = runs.split_first() else {

@@ -1,4 +1,5 @@
-//! `eddy completions` and `eddy man`: generate the shell completions and the manual page for packagers.
+//! Implements `eddy completions` and `eddy man`, which print a shell completion script and a manual page. Both commands
+//! are meant for people who package Eddy.
 
 use std::io::Write;
 
@@ -8,7 +9,7 @@ use clap_complete::Shell;
 
 use super::console::print;
 
-/// Prints a script that completes the commands and options of `command`.
+/// Prints a shell completion script for the subcommands and options of `command`. Returns the exit code.
 pub(super) fn print_completions(shell: Shell, mut command: Command) -> Result<u8> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, "eddy", &mut script);
@@ -16,7 +17,7 @@ pub(super) fn print_completions(shell: Shell, mut command: Command) -> Result<u8
     Ok(0)
 }
 
-/// Prints a manual page that describes `command` and its subcommands.
+/// Prints a manual page that describes `command` and its subcommands. Returns the exit code.
 pub(super) fn print_man_page(mut command: Command) -> Result<u8> {
     command.build();
     let mut page = Vec::new();
@@ -33,7 +34,8 @@ pub(super) fn print_man_page(mut command: Command) -> Result<u8> {
     }
     let mut page = String::from_utf8(page)?;
     for subcommand in command.get_subcommands() {
-        // Subcommands are sections of this page, so remove the references to separate pages.
+        // `clap_mangen` refers to a separate page for each subcommand, such as `eddy-test(1)`. Remove those references,
+        // because the subcommands are sections of this page.
         let name = subcommand.get_name();
         let reference = format!("\neddy\\-{name}(1)\n");
         page = page.replace(&reference, &format!("\neddy {name}\n"));

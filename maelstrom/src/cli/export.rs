@@ -1,4 +1,5 @@
-//! `eddy export`: prints a stored run's history or states in formats that are too large to store with every run.
+//! `eddy export`: prints the history of a stored run, or the states that its nodes reported. The output formats are too
+//! verbose to be stored with every run.
 
 use std::path::PathBuf;
 
@@ -24,9 +25,9 @@ pub(super) struct ExportOptions {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Record {
-    /// Every operation as in history.jsonl, each with its exact EDN in the key "edn"
+    /// Every operation in the history.jsonl format, plus its exact EDN under the key "edn"
     History,
-    /// Every reported state in full, in version 1 of the format of states.jsonl
+    /// Every state that a node reported, in full (version 1 of the states.jsonl format)
     States,
 }
 

@@ -11,34 +11,34 @@ use crate::spec::values::{parse_interval, parse_positive};
 use crate::spec::{Seeds, TestConfig};
 use crate::workload::Topology;
 
-/// The options that say how suites are run.
+/// The options that control how test suites are run.
 #[derive(Args)]
 pub(super) struct HarnessOptions {
-    /// Run in virtual time, as with --bench simulated (Linux on x86-64 or aarch64)
+    /// Simulate the tests in virtual time; same as --bench simulated (needs Linux on x86-64 or aarch64)
     #[arg(long)]
     simulate: bool,
 
-    /// Run each test with N seeds, or with seeds A to B [default: 1 in real time; in simulation up to 10, depending on
-    /// the size of the test]
+    /// Run each test with N seeds, or with seeds A to B [default: 1 seed in real time; up to 10 seeds in simulation,
+    /// depending on the test's size]
     #[arg(long, value_name = "N|A..B", allow_hyphen_values = true)]
     pub seeds: Option<Seeds>,
 
-    /// Perform at most N runs at a time [default: as many as the cores have room for]
+    /// Execute at most N runs in parallel [default: as many as the CPU cores allow]
     #[arg(long, value_name = "N", value_parser = parse_positive)]
     jobs: Option<u64>,
 
-    /// The topology that broadcast nodes are given: grid, line, total, tree2, tree3 or tree4 [default: grid]
+    /// The topology for broadcast tests: grid, line, total, tree2, tree3 or tree4 [default: grid]
     #[arg(long, value_name = "NAME")]
     pub topology: Option<Topology>,
 
-    /// How long a node may take to answer init, in seconds [default: 10]
+    /// How long a node may take to answer the init message, in seconds [default: 10]
     #[arg(long, value_name = "S", value_parser = parse_interval)]
     pub init_timeout: Option<Duration>,
 }
 
 impl HarnessOptions {
-    /// Builds a request to run on the test harnesses in `benches` (Eddy in real time, Eddy in simulation, or
-    /// Maelstrom). If `benches` is empty, the default harness is used.
+    /// Returns the user's preferences for running the tests. Each `Bench` in `benches` selects a test harness: Eddy in
+    /// real time, Eddy in simulation, or Maelstrom. An empty list selects the default harness.
     pub fn request(&self, benches: impl IntoIterator<Item = Bench>) -> RunPreferences {
         RunPreferences {
             benches: benches.into_iter().collect(),
@@ -47,13 +47,14 @@ impl HarnessOptions {
         }
     }
 
-    /// Returns whether the user set `--jobs`, `--topology` or `--init-timeout`. These options matter only if a program
-    /// is actually run.
+    /// Returns whether the user set `--jobs`, `--topology` or `--init-timeout`. These options matter only if tests are
+    /// run. They have no effect if `eddy rank` just shows stored results.
     pub fn affects_runs(&self) -> bool {
         self.jobs.is_some() || self.topology.is_some() || self.init_timeout.is_some()
     }
 
-    /// Applies these options to the tasks, overriding the options of their suites.
+    /// Applies these options to each task. A task is a test suite together with the program to test. If a suite sets
+    /// the same option, the value from the command line wins.
     ///
     /// # Errors
     ///

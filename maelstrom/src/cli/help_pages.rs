@@ -1,5 +1,6 @@
-//! `eddy workloads`, `eddy services` and `eddy anomalies`: print the reference pages for workload protocols, services
-//! and anomalies.
+//! The commands `eddy workloads`, `eddy services` and `eddy anomalies`, which print reference documentation.
+//!
+//! Each command takes an optional name that selects a single topic, and returns the process's exit code.
 
 use anyhow::Result;
 
@@ -14,7 +15,7 @@ use eddy_bench::names::unknown;
 /// The documentation page for the built-in services.
 const SERVICES_PAGE: &str = include_str!("../../docs/services.md");
 
-/// The workloads of the official challenges, in challenge order.
+/// The workloads of Fly.io's official challenges (Gossip Glomers), in the order of the challenges.
 const CHALLENGE_WORKLOADS: [&str; 6] = [
     "echo",
     "unique-ids",
@@ -61,8 +62,8 @@ pub(super) fn print_workloads(name: Option<&str>, workloads: &Workloads) -> Resu
     Ok(0)
 }
 
-/// Returns pointers to the workload's lesson and to the next challenge, or `None` if the workload is not an official
-/// challenge.
+/// Returns a paragraph that refers the user to this workload's lesson and to the next challenge. Returns `None` if the
+/// workload is not an official challenge.
 fn next_steps(workload: &str) -> Option<String> {
     let challenge_index = CHALLENGE_WORKLOADS
         .iter()
@@ -88,8 +89,9 @@ pub(super) fn print_services(name: Option<&str>) -> Result<u8> {
     Ok(0)
 }
 
-/// Extracts one service's documentation from the services page. The result contains the service's table row and every
-/// section whose title mentions the service. Subsections about other services are omitted.
+/// Extracts one service's documentation from the services page. The result contains the service's row of the overview
+/// table, and every section whose title mentions the service. Within those sections, the subsections about other
+/// services are omitted.
 fn service_documentation(name: &str) -> String {
     let mut text = format!("# {name}\n");
     let mut is_included = false;
@@ -120,6 +122,7 @@ mod tests {
             assert!(text.lines().count() > 5, "{text}");
             assert!(text.contains("| request | reply |"), "{text}");
         }
+        // This phrase occurs only in the subsection about `seq-kv`.
         assert!(service_documentation("seq-kv").contains("32 newest states"));
         assert!(!service_documentation("lin-kv").contains("32 newest states"));
     }

@@ -1,4 +1,4 @@
-//! `eddy list`: lists the runs in a store.
+//! `eddy list`: lists the test runs in a store (the directory where runs are saved).
 
 use std::path::PathBuf;
 
@@ -13,11 +13,11 @@ use crate::views::list;
 
 #[derive(Args)]
 pub(super) struct ListOptions {
-    /// The directory of the runs
+    /// The directory that holds the runs
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
 
-    /// The number of runs that are listed, the newest first; 0 for all
+    /// How many runs to list, newest first; 0 lists all
     #[arg(short, long, value_name = "N", default_value_t = 20)]
     number: usize,
 
@@ -26,6 +26,7 @@ pub(super) struct ListOptions {
     json: bool,
 }
 
+/// Prints the list, and returns the exit code.
 pub(super) fn run(options: &ListOptions) -> Result<u8> {
     if !options.store.is_dir() {
         return Err(usage_error(missing_store_message(&options.store)));

@@ -21,7 +21,7 @@ use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec};
 use eddy_bench::runner::RecordedPrefix;
 
-/// The text after the options in `eddy live --help`.
+/// The text that `eddy live --help` prints after the options.
 pub(super) const EXAMPLES: &str = "\
 Examples:
   eddy live raft                       # a built-in solution, in virtual time
@@ -49,8 +49,8 @@ pub(super) struct LiveOptions {
     #[arg(short, long, value_name = "PORT", default_value_t = 0)]
     port: u16,
 
-    /// Resume this stored run at the time given by --at: new processes first receive the messages that the nodes
-    /// had received by then. The run's options apply, but --bin can name another program
+    /// Resume this stored run at the time given by --at. Each node is restored by replaying the messages that it had
+    /// received by then. The run keeps its options, but --bin can name another program
     #[arg(long, value_name = "RUN", requires = "at", conflicts_with = "simulate")]
     from: Option<PathBuf>,
 
@@ -109,8 +109,8 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
             "verdict": finished.results.verdict().name(),
             "explanation": finished.results.explanation(),
             "directory": finished.directory,
-            // Send the HTML of the message player inline, because Eddy is about to exit and the browser page cannot
-            // open local files.
+            // Include the HTML of the page that replays the messages. The browser could not load that page later: Eddy
+            // is about to exit, and a web page cannot open local files.
             "player": std::fs::read_to_string(finished.directory.join("messages.html")).ok(),
         }),
         Err(failure) => json!({ "verdict": "unknown", "explanation": format!("{failure:#}") }),
@@ -120,8 +120,10 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
     Ok(finished.results.verdict().exit_code())
 }
 
-/// Prepares to resume the run that is stored in the directory `from`, at the time `at`. Returns the run's
-/// configuration, its recorded events up to that time, and the shell command that resumes it there.
+/// Prepares to resume a stored run at the time `at`. `from` is the run's directory.
+///
+/// Returns the run's configuration and a pair. The pair holds the events that were recorded before `at`, and a shell
+/// command that resumes the run from the same point.
 fn resume_config(
     user_config: TestConfig,
     from: &Path,
@@ -157,8 +159,8 @@ fn resume_config(
     Ok((config, Some((prefix, command))))
 }
 
-/// Resolves a run's path, relative to the working directory if possible. Links are resolved because `store/latest` will
-/// soon point to another run.
+/// Returns the canonical path of a run's directory, relative to the working directory if possible. Symbolic links are
+/// resolved, because the link `store/latest` will soon point to another run.
 fn resolve_run_path(run: &Path) -> Result<PathBuf> {
     let absolute = run.canonicalize()?;
     let working_directory = std::env::current_dir()?.canonicalize()?;
@@ -168,8 +170,8 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
         .unwrap_or(absolute))
 }
 
-/// Makes read committed the default consistency model for `txn-rw-register`, as challenge 6c requires. Otherwise the
-/// workload would use Maelstrom's default model, which no totally available program can satisfy.
+/// Makes read committed the default consistency model for `txn-rw-register`, because challenge 6c requires that model.
+/// Maelstrom's default model is too strong for any totally available program.
 fn with_default_model(mut options: TestConfig) -> TestConfig {
     if options.workload() == "txn-rw-register" {
         let models = options
@@ -183,7 +185,8 @@ fn with_default_model(mut options: TestConfig) -> TestConfig {
     options
 }
 
-/// Adapts the options that `eddy live` shares with `eddy test`.
+/// Adjusts the options that `eddy live` inherits from `eddy test`: hides the unsupported ones, and changes some
+/// defaults and help texts.
 pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
     let unused_options = [
         "test_count",
@@ -211,15 +214,16 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         .mut_arg("schedule", |schedule| {
             schedule.help("With --simulate, start with the timed commands in this file")
         })
-        // `--bin` is optional for a built-in solution, and for a stored run because the run records its program.
+        // `--bin` is not needed for a built-in solution. It is not needed with `--from` either, because a stored run
+        // records its program.
         .mut_arg("bin", |bin| {
             bin.required(false).required_unless_present_any(["from", "words", "node_args"])
         })
         .mut_arg("words", |words| {
             words.value_name("SOLUTION").help("A built-in solution, and optionally a step of its lesson")
         })
-        // `mut_arg` moves an argument to the end of the list. This no-op moves `node_args` back to the end, where clap
-        // requires it to be.
+        // `mut_arg` moves its argument to the end of the argument list, and clap requires `node_args` to be last. This
+        // call only moves `node_args` back to the end.
         .mut_arg("node_args", |node_args| node_args)
         .mut_arg("workload", |workload| workload.help("The workload"))
 }
@@ -244,7 +248,7 @@ fn reject_batch_options(options: &TestConfig, reporting: &Reporting) -> Result<(
     Ok(())
 }
 
-/// Returns the test unchanged, or an error if a live cluster cannot run it.
+/// Returns `spec` unchanged, or an error if a live cluster cannot run it.
 fn validate_for_live(spec: TestSpec) -> Result<TestSpec, String> {
     let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
     if spec.config.schedule.is_some() && !spec.config.is_simulated() {

@@ -26,7 +26,7 @@ pub(super) struct MessagesOptions {
     #[arg(value_name = "DIR", default_value = "store/latest")]
     run: PathBuf,
 
-    /// Only messages from or to this node, service or client, and its log lines
+    /// Only the messages and log lines of this node, service or client
     #[arg(short, long, value_name = "NAME")]
     node: Vec<String>,
 
@@ -34,12 +34,11 @@ pub(super) struct MessagesOptions {
     #[arg(short = 't', long = "type", value_name = "TYPE")]
     kind: Vec<String>,
 
-    /// Only messages with this fate: received, partitioned, lost, duplicated, receiver-down, or
-    /// unknown
+    /// Only messages with this delivery outcome: received, partitioned, lost, duplicated, receiver-down, or unknown
     #[arg(short, long, value_name = "FATE")]
     fate: Vec<String>,
 
-    /// Only the requests and replies of the operation whose invocation or completion has this history index
+    /// Only the requests and replies of one operation. INDEX is the history index of its invocation or completion
     #[arg(short, long, value_name = "INDEX")]
     operation: Option<usize>,
 
@@ -59,7 +58,7 @@ pub(super) struct MessagesOptions {
     #[arg(long, value_name = "N")]
     limit: Option<usize>,
 
-    /// Also print the nodes' log lines [default, except with --type, --fate, --operation or --json]
+    /// Also print the nodes' log lines. This is the default unless --type, --fate, --operation or --json is given
     #[arg(long, conflicts_with = "no_logs")]
     logs: bool,
 
@@ -84,8 +83,8 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             Some(read_message_log(path)?),
         )
     } else {
-        // The history is needed only to read the message journal of a Maelstrom run. Ignore a read error, because a run
-        // that aborted early has no history.
+        // The history is needed only if Maelstrom executed the run, to interpret Maelstrom's record of the messages.
+        // Ignore a read error, because a run that aborted early has no history.
         let run = RunDirectory::open(path);
         let history = run.is_maelstrom_run().then(|| run.history().ok()).flatten();
         (path, read_messages(path, &history.unwrap_or_default())?)
@@ -123,10 +122,11 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the history index of an operation's invocation, given the index of its invocation or completion. Messages
-/// refer to the invocation, but users may pass the completion, which explanations of anomalies cite.
+/// Returns the history index of an operation's invocation. `index` may be the index of either the invocation or the
+/// completion. Messages refer to operations by their invocation, but the explanation of an anomaly cites completions,
+/// so users may pass either index.
 fn invocation_index(directory: &Path, index: usize) -> usize {
-    // The history may be missing if the user passed only a message log.
+    // The history may be missing if the user passed only a `messages.jsonl` file.
     let history = RunDirectory::open(directory).history().unwrap_or_default();
     let invocation = history
         .get(index)
@@ -158,6 +158,8 @@ impl MessagesOptions {
                 return None;
             }
             let row = rows.peek();
+            // A log line is printed before its `next_message`, which is the first message that was sent after the line
+            // was logged.
             let line = log
                 .peek()
                 .filter(|line| row.is_none_or(|row| line.next_message <= row.id));
@@ -174,9 +176,9 @@ impl MessagesOptions {
         })
     }
 
-    /// Returns a warning for each `--node`, `--type` or `--fate` value that matches no message, since such a value is
-    /// probably a typo. If every value matches some message but no message passes all the filters, returns a single
-    /// warning.
+    /// Returns warnings about filters that match nothing. Each `--node`, `--type` or `--fate` value that matches no
+    /// message gets its own warning, since it is probably a typo. If only the combination of the filters matches
+    /// nothing, there is a single warning.
     fn unmatched_filter_warnings(&self, table: &MessageTable) -> Vec<String> {
         let fates: BTreeSet<&str> = table.rows.iter().flat_map(matching_fates).collect();
         let filters = [
@@ -218,7 +220,8 @@ impl MessagesOptions {
 
     /// Returns the log lines that match the filters.
     fn read_log(&self, directory: &Path) -> Result<Vec<LogLine>> {
-        // A log line has no type, fate or operation, and scripts that read JSON expect only messages.
+        // Omit log lines by default with `--json`, because scripts expect only messages. Also omit them when filtering
+        // by type, fate or operation, because a log line has none of those.
         let wants_messages_only =
             self.json || !self.kind.is_empty() || !self.fate.is_empty() || self.operation.is_some();
         if self.no_logs || (wants_messages_only && !self.logs) {
@@ -241,7 +244,7 @@ impl MessagesOptions {
         Ok(log.lines)
     }
 
-    /// Returns the state reports if `--states` is set.
+    /// Returns the states that the nodes reported, or no states if `--states` is not set.
     fn read_states(&self, directory: &Path) -> Result<StateLog> {
         if self.states {
             RunDirectory::open(directory).states()
@@ -292,6 +295,8 @@ mod tests {
 
     use super::*;
 
+    /// A `messages.jsonl` file with two messages. Message 1 is a `read` that belongs to operation 12 and is received.
+    /// Message 2 is a `gossip` that is sent at 2 s and dropped by a partition.
     const LOG: &str = r#"{"origin":0}
 [1204,1,"c3","n1",12,{"type":"read","msg_id":1}]
 [1311,1]

@@ -78,7 +78,7 @@ enum Command {
     Suite(suite::SuiteOptions),
     /// Runs challenges 1 to 6c on a directory of programs, and reports which are solved
     Scorecard(scorecard::ScorecardOptions),
-    /// Ranks your program among the steps of our lesson by messages and latency, with a chart
+    /// Ranks your program against our lesson's solutions by messages and latency, with a chart
     Rank(rank::RankOptions),
     /// Breaks down the messages of a stored run, and suggests what to improve next
     Traffic(traffic::TrafficOptions),
@@ -95,17 +95,17 @@ enum Command {
     Serve(serve::ServeOptions),
     /// Prints and filters the messages of a stored run
     Messages(messages::MessagesOptions),
-    /// Prints the history or the states of a stored run as JSON lines
+    /// Prints a stored run's history or node states as JSON lines
     Export(export::ExportOptions),
     /// Tests a broken node, explains its bug, and then tests the fixed node
     Demo,
-    /// Runs a node of the demonstration
+    /// Runs a node for `eddy demo`
     #[command(hide = true)]
     Node {
-        /// The node
+        /// The node to run
         name: demo::DemoNode,
     },
-    /// Lists the workloads, or shows the protocol of one
+    /// Lists the workloads, or shows a workload's protocol
     Workloads {
         /// The workload to describe [default: list all workloads]
         name: Option<String>,
@@ -131,12 +131,13 @@ enum Command {
     Man,
 }
 
-/// Parses the arguments and executes the command.
+/// Parses the arguments and executes the command. `workbench` holds the registered workloads and faults.
 pub(crate) fn run(
     arguments: impl IntoIterator<Item = OsString>,
     workbench: &Workbench,
 ) -> ExitCode {
     let mut arguments = arguments.into_iter().peekable();
+    // Eddy imitates Maelstrom's output if it is started under the name `maelstrom`.
     let is_maelstrom = arguments
         .peek()
         .is_some_and(|name| as_maelstrom::is_maelstrom_name(name));
@@ -149,6 +150,7 @@ pub(crate) fn run(
         }
         Err(error) => print_help_or_error(&error),
     };
+    // An earlier write to standard output may have failed.
     match terminal::failure() {
         None => code,
         Some(error) => {
@@ -175,7 +177,8 @@ fn enable_maelstrom_output(command: &mut Command) {
 /// Prints the requested help or the usage error.
 fn print_help_or_error(error: &clap::Error) -> ExitCode {
     if error.use_stderr() {
-        // Bypass clap's styled output, because the message quotes user input, which must be escaped.
+        // The message quotes user input, which may contain control characters. Unlike clap's own output, `eprint_line`
+        // escapes them.
         eprint_line(error.to_string().trim_end());
         return ExitCode::from(EXIT_USAGE);
     }
@@ -238,6 +241,7 @@ fn build_command(workbench: &Workbench) -> clap::Command {
         format!("{}{}", fault.name, condition.unwrap_or_default())
     });
     let faults: Vec<String> = faults.collect();
+    // The fault `slow` exists only in the `jobs` workload.
     let faults = format!("{}; for jobs also slow", faults.join(", "));
     let commands = ["test", "live", "analyze"].into_iter();
     let cli = Cli::command().mut_subcommand("live", live::adapt_test_options);
@@ -301,6 +305,7 @@ fn parse(
     match &mut cli.command {
         Command::Test(command) => {
             command.args.config.workload_options = workload_options;
+            // Remember the argument that directly follows `eddy test`.
             command.first_word = arguments.get(2).cloned().unwrap_or_default();
         }
         Command::Live(options) => options.args.config.workload_options = workload_options,
@@ -319,6 +324,7 @@ mod tests {
         build_command(&Workbench::new()).debug_assert();
     }
 
+    /// For example, `broadcast flood` names the solution `broadcast` and the step `flood` of its lesson.
     #[test]
     fn live_accepts_a_solution_and_a_step() {
         for line in ["raft", "broadcast flood", "--port 1 broadcast flood"] {

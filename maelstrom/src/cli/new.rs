@@ -1,4 +1,5 @@
-//! `eddy new`: creates a starter node in the chosen language.
+//! `eddy new`: creates a *starter* in the chosen language. A starter is a minimal node that users extend into their own
+//! solutions.
 
 mod rust;
 
@@ -19,8 +20,7 @@ pub(super) struct NewOptions {
     #[arg(long, value_enum)]
     lang: Language,
 
-    /// For Rust: the source of the glomers crate, a local clone or a Git URL [default: the source of
-    /// Eddy itself]
+    /// For Rust: a Git URL or local clone that provides the glomers crate [default: Eddy's own repository]
     #[arg(long, value_name = "WHERE")]
     glomers: Option<String>,
 
@@ -42,13 +42,13 @@ enum Language {
 /// Compiles the Java starter, and writes a wrapper script that runs it from any working directory.
 const JAVA_BUILD_COMMAND: &str = "javac Node.java && printf '#!/bin/sh\\nexec java -cp \"${0%%/*}\" Node\\n' > node && chmod +x node";
 
-/// A starter node.
+/// The files of a starter, and the commands for using it.
 struct Starter {
     /// The relative path and contents of each file. The node's source file comes first.
     files: Vec<(&'static str, String)>,
-    /// The command that builds the node in its directory; `None` for interpreted languages.
+    /// The build command, to be run in the starter's directory. It is `None` for an interpreted language.
     build_command: Option<&'static str>,
-    /// The path of the program for `--bin`, relative to the directory.
+    /// The path to pass to `eddy test --bin`, relative to the starter's directory.
     program_path: String,
     /// Additional commands to suggest, each with a description.
     suggestions: &'static [(&'static str, &'static str)],
@@ -115,7 +115,7 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the commands that build the starter and test it on the first challenges.
+/// Returns instructions for the user: the commands that build the starter and test it on challenges 1 and 2.
 fn next_steps(directory: &Path, starter: &Starter) -> String {
     let mut text = format!("\nNext:\n  cd {}\n", directory.display());
     if let Some(command) = starter.build_command {

@@ -1,5 +1,7 @@
-//! `eddy rank`: compares the user's programs with our own solutions and with Fly.io's limits. Our lesson for a
-//! challenge improves its solution in steps, and each step is ranked as a separate program.
+//! `eddy rank`: compares the user's programs with this project's solutions and with Fly.io's performance limits.
+//!
+//! Each challenge has a lesson that develops a solution in *steps*, and each step is ranked as a separate program. Eddy
+//! ships with simulated results for all steps. These results are called the *reference results*.
 
 use std::path::{Path, PathBuf};
 
@@ -40,18 +42,19 @@ pub(super) struct RankOptions {
     #[arg(long, value_name = "FILE")]
     bin: Vec<PathBuf>,
 
-    /// The test harness for your programs, and with --measure for ours [default: simulated if possible, otherwise eddy]
+    /// The test harness that runs your programs (and ours, with --measure) [default: `simulated` if possible, otherwise
+    /// `eddy`]
     #[arg(long, value_enum)]
     bench: Option<Bench>,
 
     #[command(flatten)]
     harness: HarnessOptions,
 
-    /// Run our steps too, instead of using the simulated results that ship with Eddy
+    /// Run the steps of our lesson too, instead of using the simulated results that ship with Eddy
     #[arg(long)]
     measure: bool,
 
-    /// The directory of our programs, for --measure [default: that of eddy itself]
+    /// The directory of our programs, for --measure [default: the directory that contains eddy]
     #[arg(long, value_name = "DIR", requires = "measure")]
     bin_dir: Option<PathBuf>,
 
@@ -70,6 +73,7 @@ pub(super) struct RankOptions {
 
 pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     let suites = Reference::ranked_suites(&options.challenge).map_err(usage_error)?;
+    // Several suites can share one test, as 3d and 3e do. All of `suites` share the same test, so run only the first.
     let suite = &suites[0];
     let steps = Reference::for_suite(suite);
     let seeds = seed_count(options, &steps[0]).map_err(usage_error)?;
@@ -111,8 +115,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     Ok(if is_incomplete { EXIT_CRASH } else { 0 })
 }
 
-/// Returns how many seeds to compare. The result is at most the number of seeds in the reference results, which are the
-/// results of the lesson steps that ship with Eddy.
+/// Returns the number of seeds to compare, which is at most the number of seeds in the reference results.
 fn seed_count(options: &RankOptions, reference: &Reference) -> Result<u64> {
     let available_seeds = reference.runs.len() as u64;
     match &options.harness.seeds {
@@ -124,7 +127,8 @@ fn seed_count(options: &RankOptions, reference: &Reference) -> Result<u64> {
     }
 }
 
-/// Returns the tasks for the user's programs, followed by the tasks for the lesson steps if `--measure` is set.
+/// Returns one task for each of the user's programs. With `--measure`, appends one task for each step of the lesson. A
+/// task pairs a test suite with the program to test.
 fn build_tasks(
     options: &RankOptions,
     suite: &Suite,
@@ -139,6 +143,7 @@ fn build_tasks(
         "there is nothing to run with these options: name your program with --bin, or add --measure to run our steps"
     );
     let build_task = |program: &Path, args: &[String], name: String| {
+        // Fail early if the program does not exist or is not executable.
         Command::new(program, Vec::new())?;
         let suite = Suite {
             name,

@@ -1,4 +1,4 @@
-//! `eddy scorecard`: runs challenges 1 to 6c on a directory of programs.
+//! `eddy scorecard`: finds the user's programs in a directory, and tests them on Fly.io's challenges 1 to 6c.
 
 use std::path::PathBuf;
 
@@ -35,19 +35,19 @@ Exit codes: 0 every attempted challenge is solved, 1 one is not, 254 bad argumen
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ScorecardOptions {
-    /// Your repository, or the directory of your programs
+    /// Your repository, or the directory that contains your programs
     #[arg(value_name = "DIR", default_value = ".")]
     directory: PathBuf,
 
-    /// Read the command for each challenge from this file [default: DIR/scorecard.toml, if it exists]
+    /// The file that gives each challenge's command [default: DIR/scorecard.toml, if it exists]
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 
-    /// Run only these challenges, separated by commas: 3d, 3 or broadcast
+    /// Run only these challenges, separated by commas. Examples: 3d, 3, broadcast
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     only: Vec<String>,
 
-    /// The test harness [default: simulated if possible, otherwise eddy]
+    /// The test harness [default: `simulated` if possible, otherwise `eddy`]
     #[arg(long, value_enum)]
     bench: Option<Bench>,
 
@@ -63,6 +63,7 @@ pub(super) struct ScorecardOptions {
     json: bool,
 }
 
+/// Runs the command and returns its exit code. `workbench` holds the available workloads and faults.
 pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u8> {
     let challenges = selected_challenges(options).map_err(usage_error)?;
     let tasks = build_tasks(options, &challenges, workbench).map_err(usage_error)?;
@@ -84,13 +85,14 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
     Ok(code)
 }
 
-/// Returns a task for each challenge that has a program.
+/// Returns a test task for each challenge. Skips the challenges for which no program was found.
 fn build_tasks(
     options: &ScorecardOptions,
     challenges: &[(Suite, Option<Program>)],
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
-    // Eddy starts nodes in the current directory, but Maelstrom starts them in a temporary directory.
+    // Eddy starts nodes in the current directory. Maelstrom starts them in a temporary directory whose path is unknown
+    // here, so `node_directory` is `None` for Maelstrom.
     let node_directory = std::env::current_dir()
         .ok()
         .filter(|_| options.bench != Some(Bench::Maelstrom));
@@ -107,8 +109,8 @@ fn build_tasks(
     options.harness.apply(tasks.collect::<Result<_>>()?)
 }
 
-/// Returns the selected challenges, each with its program if one was found. Also prints the names of the executables
-/// that were found but not used.
+/// Returns the test suite of each selected challenge, paired with the user's program for that challenge, if any. Also
+/// prints the names of the executables that were found but not used.
 fn selected_challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)>> {
     let mut suites = Suite::official();
     let programs = Programs::open(

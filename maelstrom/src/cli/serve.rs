@@ -13,7 +13,7 @@ use eddy_bench::host::Interrupts;
 
 #[derive(Args)]
 pub(super) struct ServeOptions {
-    /// The address to listen on; 0.0.0.0 opens the store to other machines
+    /// The address to listen on; 0.0.0.0 lets other machines see the runs
     #[arg(short = 'b', long, value_name = "ADDRESS", default_value = "127.0.0.1")]
     host: String,
 
@@ -31,8 +31,8 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     if !store.is_dir() {
         return Err(usage_error(missing_store_message(store)));
     }
-    // In a container, Eddy may be PID 1, which ignores signals that have no handler. `Interrupts::watch` installs a
-    // handler, which remains in place after the returned guard is dropped.
+    // In a container, Eddy may run as PID 1. That process ignores any signal without a handler, so Ctrl-C would not
+    // stop it. `Interrupts::watch` installs a handler, which stays installed after the returned guard is dropped.
     drop(Interrupts::watch()?);
     let browser = Browser::open(store)?;
     let server = Server::listen(host, *port)?;
@@ -46,7 +46,7 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// A site that serves the store only to requests whose `Host` header names this server.
+/// A site that serves the stored runs. It rejects a request if the `Host` header does not name this server.
 struct HostCheckedSite {
     hosts: Hosts,
     browser: Browser,

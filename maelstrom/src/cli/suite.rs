@@ -1,6 +1,11 @@
-//! `eddy suite`: runs tests and checks their metrics against targets. The built-in suites include the official
-//! challenges. A target is either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets. Our lesson
-//! for a challenge improves its solution in *steps*, and a node option such as `--strategy star` selects a step.
+//! `eddy suite`: runs tests and checks their metrics against targets.
+//!
+//! A *suite* is a named test of one program, with targets for its metrics. The built-in suites include Fly.io's
+//! official challenges. A target is either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets. A
+//! *bench* is the test harness that runs a suite: Eddy in real time, Eddy in virtual time, or Maelstrom.
+//!
+//! Each challenge has a lesson, which develops our solution in several *steps*. A node option such as `--strategy star`
+//! selects a step.
 
 use std::path::{Path, PathBuf};
 
@@ -65,11 +70,11 @@ pub(super) struct SuiteOptions {
     #[command(flatten)]
     harness: HarnessOptions,
 
-    /// Run each suite N times on any harness, and store every run
+    /// Run each suite N times, whatever the harness, and store every run
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     repeat: Option<u64>,
 
-    /// The directory of the node programs [default: that of eddy itself; with --file: that of the file]
+    /// The directory of the node programs [default: eddy's own directory; with --file: that file's directory]
     #[arg(long, value_name = "DIR")]
     bin_dir: Option<PathBuf>,
 
@@ -81,7 +86,7 @@ pub(super) struct SuiteOptions {
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
 
-    /// More options for `eddy test` or Maelstrom. Arguments for the node follow after a second --
+    /// More options for `eddy test` or Maelstrom. Put arguments for the node after a second `--`
     #[arg(last = true, value_name = "OPTIONS")]
     extra: Vec<String>,
 }
@@ -109,8 +114,8 @@ impl BenchOption {
     }
 }
 
-/// Splits the arguments after `--` at the next `--`, into options for the test harness and arguments for the node. An
-/// option that selects a lesson step goes to the node regardless of its position, so that
+/// Splits the extra arguments at the next `--`. Returns the test harness options that precede it and the node arguments
+/// that follow it. An option that selects a lesson step goes to the node regardless of its position, so that
 /// `make test-NAME ARGS="--strategy star"` works.
 fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
     let (mut options, mut node_args) = (Vec::new(), Vec::new());
@@ -133,6 +138,7 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
     (options, node_args)
 }
 
+/// Runs the selected suites, and returns the exit code.
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = build_tasks(options, workbench).map_err(usage_error)?;
     let benches = options
@@ -168,8 +174,8 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     })
 }
 
-/// Runs the suites and prints the table. Maelstrom runs take minutes, so with Maelstrom each row is printed as soon as
-/// its suite finishes.
+/// Runs the suites and prints a table of the results. Runs on Maelstrom take minutes. If any suite uses Maelstrom, each
+/// row is therefore printed as soon as its suite finishes.
 fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
     if harness.jobs.iter().all(|job| job.bench != Bench::Maelstrom) {
         let results = harness.run()?;
@@ -215,9 +221,9 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
     let directory = bin_dir(options)?;
     let featured_index = suites::featured_suite_index(&suites);
     let build_task = |(index, suite): (usize, Suite)| {
-        // Storing a run costs more than simulating it, and people rarely open the reports of our own solution. For that
-        // solution, store a passing run only if `--json` is set, or for the featured suite, whose report is linked
-        // below the table.
+        // Storing a run takes longer than simulating it, and people rarely open the reports of our own solutions. For
+        // these solutions, a passing run is therefore stored in only two cases: if `--json` is set, or if the suite is
+        // the *featured* suite. The output ends with a link to the featured suite's report.
         let needs_no_report =
             suite.is_final_or_simple_solution && options.json.is_none() && index != featured_index;
         let storage = match options.repeat {

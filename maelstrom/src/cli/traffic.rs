@@ -1,4 +1,4 @@
-//! `eddy traffic`: breaks down the messages of a stored run.
+//! `eddy traffic`: prints statistics about the messages in a stored run.
 
 use std::path::PathBuf;
 
@@ -22,7 +22,7 @@ Example:
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct TrafficOptions {
-    /// The directory of a run of Eddy or of Maelstrom
+    /// The output directory of an Eddy or Maelstrom run
     #[arg(value_name = "DIR", default_value = "store/latest")]
     run: PathBuf,
 
@@ -68,8 +68,8 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the problem that stopped the nodes before the end of the test, if any. The traffic of such a run does not
-/// reflect the nodes' design.
+/// Returns a description of the problem that stopped the nodes before the end of the test, if any. After such a
+/// problem, the traffic statistics are not representative.
 fn fatal_problem(directory: &RunDirectory) -> Option<String> {
     if let RunState::Aborted(reason) = directory.state() {
         let first_line = reason.lines().next().unwrap_or_default();
@@ -77,11 +77,13 @@ fn fatal_problem(directory: &RunDirectory) -> Option<String> {
             "Fix this first, because it aborted the run: {first_line}"
         ));
     }
-    // Maelstrom stops reading a node's output after a malformed line, whereas Eddy continues.
+    // A warning is fatal only in a Maelstrom run. Maelstrom stops reading a node's output after a malformed line,
+    // whereas Eddy keeps reading.
     let first_warning = directory
         .is_maelstrom_run()
         .then(|| directory.warnings())?
         .into_iter()
         .next()?;
+    // The field `first` describes the warning's first occurrence.
     Some(format!("Fix this first. {}", first_warning.first))
 }

@@ -1,4 +1,6 @@
-//! Builds the tasks for a challenge, as in `eddy test 3c`.
+//! Turns the challenge name in a command such as `eddy test 3c` into tasks.
+//!
+//! A *suite* defines the official test for one part of a challenge. A *task* is a request to run a suite on a program.
 
 use anyhow::{Result, ensure};
 
@@ -7,7 +9,7 @@ use crate::Workbench;
 use crate::spec::TestConfig;
 use crate::suite::Suite;
 
-/// The suites that the user selected with a name such as `3c` or `3`.
+/// The suites that the user selected by name. For example, `3c` selects one suite, and `3` selects 3a to 3e.
 pub struct Challenge {
     /// The name that the user gave.
     pub name: String,
@@ -15,13 +17,16 @@ pub struct Challenge {
 }
 
 impl Challenge {
-    /// Returns the official tests with `overrides` applied. With `--swarm`, returns a single task instead: a search for
-    /// bugs in which each seed chooses the cluster, the load and the faults.
+    /// Returns one task per suite. The user's options in `overrides` replace the suite's own options.
+    ///
+    /// With `--swarm`, returns a single task instead. That task searches for bugs in many runs, and generates each
+    /// run's cluster, load and faults from the run's seed.
     ///
     /// # Errors
     ///
-    /// Returns an error if the program cannot run, or if an option conflicts with the challenge.
+    /// Returns an error if the node program cannot be executed, or if an option conflicts with the challenge.
     pub fn tasks(&self, overrides: &TestConfig, workbench: &Workbench) -> Result<Vec<Task>> {
+        // Build the node's command only to check that the program can be executed.
         overrides.command()?;
         ensure!(
             overrides.node.is_empty()
@@ -67,14 +72,16 @@ impl Challenge {
         for (is_set, name, advice) in conflicts {
             ensure!(!is_set, "{name} cannot be used with a swarm: {advice}");
         }
-        // If several parts of a challenge are selected, such as 3a to 3e, use the last one. It has the strictest
-        // requirements.
+        // A swarm uses only one suite. If several parts of a challenge are selected, such as 3a to 3e, use the last
+        // part, which has the strictest requirements.
         let task = tasks.remove(tasks.len() - 1);
         ensure!(
             tasks.iter().all(|other| other.suite.bin == task.suite.bin),
             "--swarm tests one program, but {} names several challenges: expected one, such as 3c",
             self.name
         );
+        // The program must tolerate partitions if the user named a whole workload, such as `lin-kv`, or if an earlier
+        // part of the challenge has partitions.
         let is_workload = workbench.workloads.find(&self.name).is_ok();
         let has_partitions = is_workload || task.suite.inherits_partition_tolerance();
         Ok(vec![task.into_search(

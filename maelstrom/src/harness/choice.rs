@@ -1,5 +1,7 @@
-//! Decides whether tasks run in simulation, in real time, or on Maelstrom. Each of these three is a *harness*, and is
-//! identified by a [`Bench`] value.
+//! Decides which *harness* runs each task. A task is a test suite together with the program under test.
+//!
+//! A [`Bench`] value identifies one of the three harnesses: Eddy in simulation (`Bench::Simulated`), Eddy in real time
+//! (`Bench::Eddy`), or Maelstrom (`Bench::Maelstrom`).
 
 use anyhow::{Context, Result, bail};
 use eddy_bench::host::SupervisedHost;
@@ -15,31 +17,33 @@ use crate::results::Bench;
 /// A command's preferences for running its tasks.
 #[derive(Clone, Debug, Default)]
 pub struct RunPreferences {
-    /// The harnesses given with `--bench`. If empty, [`Harness::choose`] picks one.
+    /// The harnesses given with `--bench`. If the list is empty, [`Harness::choose`] picks a harness.
     pub benches: Vec<Bench>,
     /// The maximum number of concurrent runs, if the user set one.
     pub jobs: Option<u64>,
-    /// Whether the command may take minutes. If true, Maelstrom is the default harness, provided that the user has set
-    /// it up. If false, the command aborts a simulated run that far exceeds Fly.io's message limit, because such runs
-    /// are the slowest.
+    /// Whether the command favors thoroughness over speed, and so may take minutes.
+    ///
+    /// If this is true and the user has set up Maelstrom, Maelstrom is the default harness. If this is false, the
+    /// command saves time by aborting any simulated run that sends far more messages than Fly.io's challenge allows.
     pub is_thorough: bool,
     /// Whether to hide the progress bar.
     pub is_quiet: bool,
 }
 
-/// A set of tasks that have been assigned to harnesses and are ready to run.
+/// The result of choosing harnesses for a set of tasks. The tasks are then ready to run.
 pub struct Harness {
     /// A one-line message that says which harness was chosen and why.
     pub announcement: String,
-    /// One job for each combination of task and harness, in the same order as the results.
+    /// One job for each combination of task and harness. Running the jobs returns their results in this order.
     pub jobs: Vec<Job>,
     pub(super) maelstrom: Option<Maelstrom>,
     pub(super) request: RunPreferences,
 }
 
 impl Harness {
-    /// Chooses the harness for each task. The order of preference is the user's choice, Maelstrom if it is set up and
-    /// `request.is_thorough` is true, simulation if this machine supports it, and finally real time.
+    /// Chooses the harness for each task. An explicit choice by the user takes priority. Otherwise, Maelstrom is chosen
+    /// if it is set up and `request.is_thorough` is true. In the remaining cases, Eddy runs the tasks in simulation, or
+    /// in real time if the machine does not support simulation.
     ///
     /// # Errors
     ///
@@ -83,6 +87,7 @@ impl Harness {
         })
     }
 
+    /// Chooses the harnesses if the user has not requested any.
     fn by_default(
         tasks: &[Task],
         request: RunPreferences,
@@ -119,7 +124,7 @@ impl Harness {
         })
     }
 
-    /// Returns a warning for each option that affects none of the tests.
+    /// Returns a warning for each option that has no effect on any of the jobs.
     pub fn ineffective_options(&self) -> Vec<String> {
         self.jobs
             .iter()
@@ -132,7 +137,8 @@ impl Harness {
     }
 }
 
-/// Returns the harnesses that the user requested, with `--bench` or with an option that needs simulation.
+/// Returns the harnesses that the user requested. The user can request a harness explicitly with `--bench`, or
+/// implicitly with an option that works only in simulation.
 fn requested_benches(tasks: &[Task], request: &RunPreferences) -> Result<Vec<Bench>> {
     if !tasks.iter().any(|task| task.config.is_simulated()) {
         return Ok(request.benches.clone());
@@ -150,8 +156,8 @@ fn requested_benches(tasks: &[Task], request: &RunPreferences) -> Result<Vec<Ben
     Ok(vec![Bench::Simulated])
 }
 
-/// Decides whether Maelstrom is the default harness. The inner result is either the Maelstrom installation, or the
-/// reason why Eddy runs the tasks instead. The outer error means that Maelstrom is configured but unusable.
+/// Decides whether Maelstrom is the default harness. Returns `Ok(Ok(installation))` if it is, and `Ok(Err(reason))` if
+/// Eddy should run the tasks instead. Returns `Err` if the user has configured Maelstrom but it cannot run.
 fn default_maelstrom(
     tasks: &[Task],
     request: &RunPreferences,
@@ -173,6 +179,7 @@ fn default_maelstrom(
             "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
         );
     }
+    // `reasons` is `None` if Maelstrom can run at least one of the tasks.
     let reasons: Option<Vec<String>> = tasks.iter().map(unsupported_reason).collect();
     if let Some([reason, ..]) = reasons.as_deref() {
         return prefer_eddy(reason);
@@ -184,7 +191,7 @@ fn default_maelstrom(
     }
 }
 
-/// Returns the announcement that Maelstrom runs the tasks by default.
+/// Returns the message that tells the user why Maelstrom was chosen by default.
 fn announce_maelstrom(maelstrom: &Maelstrom, tasks: &[Task]) -> String {
     let cause = if maelstrom.origin == Origin::EnvVar {
         "MAELSTROM names it"
@@ -200,8 +207,8 @@ fn announce_maelstrom(maelstrom: &Maelstrom, tasks: &[Task]) -> String {
     }
 }
 
-/// Finds Maelstrom, and checks that the external programs it needs for these tasks are installed. The error explains
-/// how to install what is missing.
+/// Finds Maelstrom, and checks that the required external tools are installed. The tools depend on the tasks. If
+/// anything is missing, the error explains how to install it.
 fn require_maelstrom(tasks: &[Task]) -> Result<Maelstrom> {
     let maelstrom = Maelstrom::find()?.with_context(|| {
         format!(

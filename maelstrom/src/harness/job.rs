@@ -1,6 +1,7 @@
-//! Defines jobs. A job is a task (a suite and a program to test) that has been assigned a list of seeds and a harness:
-//! Eddy in simulation, Eddy in real time, or Maelstrom. A *swarm* is a search for bugs in which each seed chooses the
-//! cluster, the load and the faults.
+//! Defines jobs. A *task* consists of a test suite and a program to test. A *job* is a task plus a list of seeds and a
+//! harness. The harness (type `Bench`) is Eddy in simulation, Eddy in real time, or Maelstrom.
+//!
+//! A *swarm* is a job that searches for bugs. In a swarm, each seed determines the cluster, the load and the faults.
 
 use std::time::Duration;
 
@@ -19,17 +20,17 @@ use crate::spec::{Seeds, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
-/// A run with a message limit aborts when it exceeds this many messages per operation. Fly.io's highest limit is 30.
-/// This value is much higher, so that even flooding a grid with acknowledgements (56 msgs/op) finishes and yields
-/// metrics.
+/// The threshold for aborting a run that sends far too many messages, in messages per operation. Fly.io's challenges
+/// allow at most 30. The threshold is much higher, so that a naive solution still finishes and yields metrics. For
+/// example, flooding with acknowledgments on a grid topology takes 56 msgs/op.
 const ABORT_MSGS_PER_OP: f64 = 100.0;
 
 /// The time after which a simulated swarm stops starting new runs. There is no time limit if the user specifies the
 /// seeds.
 const SIMULATED_SWARM_TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// The equivalent of [`SIMULATED_SWARM_TIME_LIMIT`] for a real-time swarm. The longest runs take another 30 s, so the
-/// search ends after about three minutes.
+/// The equivalent of [`SIMULATED_SWARM_TIME_LIMIT`] for a real-time swarm. A run that starts just before the limit can
+/// take another 30 s, so the search ends after about three minutes.
 const REAL_TIME_SWARM_TIME_LIMIT: Duration = Duration::from_secs(150);
 
 /// A task that has been assigned a harness and a list of seeds.
@@ -44,7 +45,7 @@ pub struct Job {
 }
 
 impl Job {
-    /// Resolves the options of a task for a harness.
+    /// Creates a job that runs `task` on the harness `bench`. `workbench` provides the available workloads and faults.
     ///
     /// # Errors
     ///
@@ -80,16 +81,16 @@ impl Job {
         };
         let mut spec = config.resolve(workbench).map_err(with_suite_name)?;
         spec.official_suites = spec.challenges();
-        // Limit the messages only in an official test. With other options, such as a lower rate, high msgs/op does not
-        // imply flooding.
+        // Limit the messages only if the test has the official options of a Fly.io challenge. With other options, such
+        // as a lower rate, a high number of messages per operation does not imply flooding.
         let is_official = !spec.official_suites.is_empty();
         if !request.is_thorough && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit =
                 Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
         }
-        // Use several seeds only when looking for bugs, that is, for a challenge, or if the suite's performance goals
-        // are waived. Other suites only measure performance. The bundled solutions are tested with many seeds
-        // elsewhere, so they get several seeds here only if the test has faults.
+        // Several seeds are useful only for finding bugs. A suite looks for bugs if it is a challenge or if its
+        // performance goals are waived. All other suites only measure performance. The solutions that ship with Eddy
+        // are tested with many seeds elsewhere, so they get several seeds here only if the test has faults.
         let needs_several_seeds = (suite.challenge.is_some()
             || suite.goal_policy == GoalPolicy::Waived)
             && !(suite.is_final_or_simple_solution && spec.config.faults().is_empty());
@@ -107,7 +108,8 @@ impl Job {
             skipped = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
         }
         if let Purpose::Assess(_) = purpose {
-            // The scheduler handles repetition. Clear these options so that Maelstrom does not also repeat the test.
+            // Eddy itself starts one run per seed. Clear the repetition options, so that Maelstrom does not also repeat
+            // the test.
             (spec.config.seeds, spec.config.test_count) = (None, None);
         }
         let mut suite = suite.clone();
@@ -135,7 +137,7 @@ impl Job {
             .take_while(|_| self.skip_reason.is_none())
     }
 
-    /// Returns the time after which no new run starts, if the seed list is unbounded.
+    /// Returns the time after which no new run starts. Only a job with an unbounded seed list has such a limit.
     pub fn time_limit(&self) -> Option<Duration> {
         (self.seeds.count() == u64::MAX).then_some(match self.bench {
             Bench::Simulated => SIMULATED_SWARM_TIME_LIMIT,
@@ -148,7 +150,7 @@ impl Job {
         self.spec.config.swarm && self.bench == Bench::Eddy
     }
 
-    /// Returns the test to run with a seed.
+    /// Returns the test that this job runs for `seed`.
     pub fn test_for_seed(&self, seed: Seed) -> TestSpec {
         match &self.purpose {
             Purpose::Search(strategies) => strategies.test_for_seed(seed).1,
@@ -171,8 +173,9 @@ impl Job {
         };
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
-            // An interrupt also cuts the recovery check short, and a slow run then looks as if it had lost values. A run
-            // that has been printed keeps its result, so that the exit code agrees with the output.
+            // A run ends with a check that the cluster has recovered. An interrupt can cut this check short, and a slow
+            // cluster then seems to have lost values, so discard the result. The exception is `Purpose::Show`, which
+            // has already printed the result. The exit code must agree with that output.
             Ok(_) if interrupts.arrived() && !matches!(self.purpose, Purpose::Show(..)) => {
                 return None;
             }
@@ -183,6 +186,7 @@ impl Job {
             attempt => attempt.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
         };
         if self.bench != Bench::Simulated {
+            // Record how busy the machine is, because its load affects real-time runs.
             result.load = Load::current();
             if let (Some(load), Some(directory)) = (result.load, &result.directory) {
                 load.store(directory);
@@ -198,7 +202,8 @@ impl Job {
         Some(result)
     }
 
-    /// Replays a simulated run in order to store it. Does nothing if the run is already stored or was not simulated.
+    /// Writes the output files of a simulated run, by simulating the run again. Does nothing if the run is already
+    /// stored or was not simulated.
     pub(super) fn store_run(&self, run: &mut RunResult) {
         if let (Bench::Simulated, Some(seed), None) =
             (self.bench, run.seed.map(Seed), &run.directory)
@@ -207,9 +212,9 @@ impl Job {
         }
     }
 
-    /// If the seeds are split into shards that run on different machines, appends this shard's result to the file named
-    /// by `EDDY_RESULTS`. An incomplete shard writes nothing, so that it is reported as missing when the results of all
-    /// shards are merged.
+    /// Appends this shard's result to the file named by `EDDY_RESULTS`. A *shard* is the subset of the seeds that one
+    /// machine runs. Does nothing if the seeds are not sharded. An incomplete shard also writes nothing, so that it is
+    /// reported as missing when the results of all shards are merged.
     pub(super) fn record_shard_result(&self, result: &SuiteResult) -> Result<()> {
         let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
             return Ok(());
@@ -239,15 +244,15 @@ impl Job {
         shard_result.append()
     }
 
-    /// Returns whether the suite is an official challenge, but the user has overridden some of the official options.
+    /// Returns `true` if the suite is an official challenge and the user has overridden some of its official options.
     pub fn overrides_official_options(&self) -> bool {
         let is_same_challenge = |official: &Suite| official.challenge == self.suite.challenge;
         Suite::official().iter().any(is_same_challenge)
             && !self.spec.challenges().iter().any(is_same_challenge)
     }
 
-    /// Returns whether two jobs differ only in the targets for their metrics, as challenges 3d and 3e do. Such jobs can
-    /// share their runs.
+    /// Returns whether two jobs differ only in their performance targets, as Fly.io's challenges 3d and 3e do. Such
+    /// jobs can share their runs.
     pub fn has_same_runs(&self, other: &Job) -> bool {
         self.bench == other.bench
             && self.seeds == other.seeds
@@ -262,8 +267,9 @@ fn expected_operations(settings: &Settings) -> f64 {
 
 /// Returns the default number of seeds for assessing a program in simulation.
 ///
-/// Small tests get the most seeds, because they are cheap and their results vary most. Large tests get two, the minimum
-/// for reporting a range, because a Go node needs several seconds for 20,000 operations.
+/// Small tests get the most seeds, because they are cheap and their results vary most. Large tests are slow: a node
+/// written in Go needs several seconds for 20,000 operations. Large tests therefore get only two seeds, which is the
+/// minimum for reporting the range of a metric.
 fn default_seed_count(settings: &Settings) -> u64 {
     match expected_operations(settings) {
         ..=500.0 => 10,
@@ -300,6 +306,8 @@ mod tests {
 
     #[test]
     fn seed_counts_skip_some_seeds_but_explicit_seeds_all_run() {
+        // A seed is *weak* if its run is a poor test of partitions, because the network is almost never or almost
+        // always partitioned. In challenge 3c, for example, seeds 3 to 5 are weak.
         let seeds = |options| seeds("3c", options, None).unwrap();
         assert_eq!(seeds(""), [1, 2, 6, 7, 8, 9, 10, 11, 12, 18]);
         assert_eq!(seeds("--seeds 3"), [1, 2, 6]);
@@ -307,6 +315,7 @@ mod tests {
         assert_eq!(seeds("--test-count 1"), [1]);
         assert_eq!(seeds("--seeds 2..4"), [2, 3, 4]);
         assert_eq!(seeds("--seed 3"), [3]);
+        // This huge interval makes every seed weak. In that case, no seeds are skipped.
         assert_eq!(seeds("--seeds 2 --nemesis-interval 100000000"), [1, 2]);
     }
 

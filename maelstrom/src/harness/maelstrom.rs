@@ -1,4 +1,4 @@
-//! Runs tests on Maelstrom, as a child process.
+//! Runs tests by starting Maelstrom as a child process.
 
 mod estimate;
 mod installation;
@@ -45,15 +45,17 @@ const WORKLOADS: [&str; 10] = [
 const FAULTS: [&str; 1] = ["partition"];
 
 impl Maelstrom {
-    /// Runs a test, writes its report pages, and makes it the latest run in the store.
+    /// Runs a test and writes its HTML report. The run becomes the latest run in the *store*, the directory in which
+    /// Eddy saves all runs.
     ///
     /// # Errors
     ///
-    /// Returns an error if Maelstrom itself fails or the user interrupts it. A node crash is a result, not an error.
+    /// Returns an error if Maelstrom itself fails or the user interrupts it. If a node crashes, the function still
+    /// returns `Ok`, and the result describes the crash.
     pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
         let root = Path::new("store");
         let store = root.join(MAELSTROM_STORE);
-        // Maelstrom always writes to `store` in its working directory.
+        // Maelstrom always writes to `./store`, so its working directory must be the parent of the intended directory.
         let directory = store.parent().unwrap_or(root);
         create_in_store(root, directory)
             .with_context(|| format!("cannot create {}", directory.display()))?;
@@ -77,7 +79,8 @@ impl Maelstrom {
         let text = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes))
             .concat();
-        // Another command may be running Maelstrom concurrently, so identify our run by its name in the output.
+        // Another process may be running Maelstrom at the same time, so there may be several new run directories.
+        // Prefer the directory whose name appears in our child's output.
         let is_in_output = |run: &Path| {
             run.file_name()
                 .is_some_and(|name| text.contains(&*name.to_string_lossy()))
@@ -100,6 +103,7 @@ impl Maelstrom {
         if is_in_output(run.path()) {
             housekeeping::register_run(run.path());
         }
+        // Point the store's links, such as `latest`, at this run. A link that cannot be updated causes a warning.
         print_warnings(&run, run.link_from(root, spec.workload.name()));
         if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
             bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());
@@ -115,8 +119,8 @@ impl Maelstrom {
         Ok(write_pages_and_explain(result, &run, spec, &history))
     }
 
-    /// Runs Maelstrom to completion. Terminates Maelstrom if this process is interrupted, because signals other than
-    /// Ctrl-C do not reach the child process.
+    /// Runs Maelstrom to completion, but terminates it if a signal interrupts this process. That is necessary because
+    /// only Ctrl-C reaches both processes. Other signals do not reach Maelstrom.
     fn run_to_completion(&self, mut command: Command) -> Result<Output> {
         let interrupts = Interrupts::watch()?;
         let child = command
@@ -131,7 +135,7 @@ impl Maelstrom {
         loop {
             match receiver.recv_timeout(POLL_INTERVAL) {
                 Err(RecvTimeoutError::Timeout) if interrupts.arrived() => {
-                    // Maelstrom may already have exited.
+                    // Ignore an error, because Maelstrom may already have exited.
                     let _ = kill_process(pid, Signal::TERM);
                     return Err(Interrupted.into());
                 }
@@ -143,8 +147,8 @@ impl Maelstrom {
     }
 }
 
-/// Returns the part of Maelstrom's output after its last `INFO` log line. The log is skipped because it may quote a
-/// node's exceptions, which could be mistaken for a failure of Maelstrom.
+/// Returns the part of Maelstrom's output that follows its last `INFO` log line. The earlier output may quote a node's
+/// exceptions, which could be mistaken for a failure of Maelstrom itself.
 fn output_after_last_log_line(output: &str) -> &str {
     let last = output
         .rfind("\nINFO [")
@@ -152,7 +156,8 @@ fn output_after_last_log_line(output: &str) -> &str {
     last.split_once('\n').map_or(last, |(_, rest)| rest)
 }
 
-/// Writes the HTML report of a run. Returns `result`, with Eddy's explanation added if Eddy reaches the same verdict.
+/// Rechecks the history with Eddy's checker, and writes the run's HTML report. Returns `result`, which holds
+/// Maelstrom's verdict. If Eddy reaches the same verdict, Eddy's explanation is added to `result`.
 fn write_pages_and_explain(
     result: RunResult,
     run: &RunDirectory,
@@ -166,6 +171,7 @@ fn write_pages_and_explain(
         Some(results) if Some(results.verdict()) == result.verdict() => RunResult {
             explanation: results.explanation(),
             anomalies: results.failures(),
+            // Whether Eddy accepts a history that has no verdict only because it crashes Maelstrom's checker.
             is_valid_in_eddy: is_valid_in_eddy(&results.to_edn()),
             ..result
         },
@@ -179,7 +185,8 @@ fn print_warnings(run: &RunDirectory, problems: Vec<String>) {
     }
 }
 
-/// Returns a message such as `Maelstrom has no kill` if Maelstrom lacks the test's workload or any of its faults.
+/// Returns an error message if Maelstrom does not support the test's workload or one of the test's faults. For example,
+/// the message for the `kill` fault is "Maelstrom has no kill".
 pub(super) fn unsupported_feature(options: &TestConfig) -> Option<String> {
     let workload = Some(options.workload().to_owned()).filter(|name| !WORKLOADS.contains(&&**name));
     let faults = options

@@ -1,8 +1,9 @@
-//! Schedules and performs test runs on behalf of all commands.
+//! Schedules and executes test runs. Every `eddy` subcommand that runs tests uses this module.
 //!
-//! A command creates [`Task`]s, each of which pairs a test configuration with a [`Purpose`]. [`Harness::choose`]
-//! selects the seeds and the harness for each task. The harness is Eddy in simulation, Eddy in real time, or Maelstrom.
-//! [`Harness::run`] then performs the runs and returns a [`SuiteResult`](crate::results::SuiteResult) for each task.
+//! A subcommand creates [`Task`]s. Each task consists of a test configuration and a [`Purpose`], which says why the
+//! test is run. For each task, [`Harness::choose`] selects the seeds and one of three ways to run the test: Eddy's
+//! simulator, Eddy's real-time runner, or Maelstrom. [`Harness::run`] then executes the runs and returns a
+//! [`SuiteResult`](crate::results::SuiteResult) for each task.
 
 mod challenge;
 mod choice;

@@ -1,5 +1,7 @@
-//! Detects overload by measuring how long threads wait for a core. The load average is unsuitable: it lags by a minute,
-//! and a few busy programs raise it even though mostly idle nodes are still scheduled immediately.
+//! Detects whether the machine is overloaded, by measuring how long threads wait for a core.
+//!
+//! The load average is unsuitable for two reasons. It lags by a minute. Also, a few busy programs raise it without
+//! delaying the nodes under test, which are mostly idle and therefore get a core immediately.
 
 #![expect(
     clippy::disallowed_methods,
@@ -11,24 +13,26 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The time that a thread sleeps in order to take one sample of the wait for a core. Each running cluster has a stall
-/// detector thread that wakes up once per sample, so much shorter samples would add load.
+/// To take one *sample*, a thread sleeps for this long and then measures its wait for a core. Each running cluster has
+/// a watcher thread that takes samples continuously. If the sleep were much shorter, the watcher threads themselves
+/// would add load.
 const SAMPLE_DURATION: Duration = Duration::from_millis(50);
 
-/// The number of samples per capacity check. Several are needed because a single sample often finds a free core by
-/// chance.
+/// The number of samples that `has_capacity` takes. One sample is not enough, because even on a busy machine a thread
+/// often finds a free core by chance.
 const SAMPLES_PER_CHECK: u32 = 4;
 
-/// No new cluster starts while the mean wait for a core exceeds this duration. A wait lasts about one time slice of 3
-/// ms for each busy thread on a core, so a few busy programs stay below this. Much longer waits would distort the
-/// latencies of a run.
+/// No new cluster starts while the mean wait for a core exceeds this duration. Each busy thread on a core adds about
+/// 3 ms (one time slice) to the wait, so a few busy programs do not reach this limit. A much higher limit would allow
+/// waits that distort the latencies of a run.
 const MEAN_WAIT_MAX: Duration = Duration::from_millis(20);
 
-/// If a single wait exceeds this duration, a failed run is attributed to the machine rather than the program. Clients
-/// time out after a second or more, and each request involves several waits.
+/// The machine has *stalled* if a single wait for a core exceeds this duration. If a run fails after a stall, the
+/// machine is blamed instead of the program under test. The threshold is well below the clients' timeout (a second or
+/// more), because each request involves several waits.
 const STALL_THRESHOLD: Duration = Duration::from_millis(250);
 
-/// Returns whether the machine has capacity for another real-time cluster. The check takes at least 200 ms.
+/// Returns whether the machine has the capacity to run another cluster in real time. The check takes at least 200 ms.
 pub(super) fn has_capacity() -> bool {
     (0..SAMPLES_PER_CHECK)
         .map(|_| measure_scheduling_delay())
@@ -36,7 +40,7 @@ pub(super) fn has_capacity() -> bool {
         <= MEAN_WAIT_MAX * SAMPLES_PER_CHECK
 }
 
-/// Calls `work`, and returns its result and whether the machine stalled during the call.
+/// Calls `work` and returns its result, along with a flag that is true if the machine stalled during the call.
 pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
     let is_done = AtomicBool::new(false);
     thread::scope(|threads| {

@@ -1,4 +1,5 @@
-//! The purpose of a task, which determines how its runs are performed, when the task stops, and which runs are stored.
+//! The purpose of a task. A *task* tests one program in a series of runs, each with a different seed. The purpose
+//! determines how the runs are performed, when the task stops, and which runs are stored.
 
 use std::collections::BTreeSet;
 
@@ -17,17 +18,19 @@ use crate::spec::{Reporting, TestSpec};
 /// The purpose of a task's runs.
 #[derive(Clone, Debug)]
 pub enum Purpose {
-    /// To assess a program, as `eddy test 3c`, `suite`, `scorecard` and `rank` do.
+    /// To assess a program. `eddy suite`, `eddy scorecard` and `eddy rank` have this purpose, and so does testing a
+    /// challenge, as in `eddy test 3c`.
     Assess(Storage),
-    /// To find one bug, as `eddy test 3c --swarm` does.
+    /// To perform randomized runs until one finds a bug, as `eddy test 3c --swarm` does.
     Search(Box<Strategies>),
-    /// To count the seeds with each kind of failure, as `eddy test -w NAME --seeds N` does.
+    /// To count how many seeds produce each kind of failure, as `eddy test -w NAME --seeds N` does.
     Survey,
     /// To perform runs one at a time and print each to the console, as `eddy test -w NAME` does.
     Show(Reporting, Workbench),
 }
 
-/// Selects the simulated runs to write to the store. Real-time runs are always stored, because they cannot be replayed.
+/// Specifies which simulated runs are stored on disk. Real-time runs are always stored, because they cannot be
+/// replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Storage {
     /// No runs.
@@ -41,7 +44,8 @@ pub enum Storage {
 }
 
 impl Purpose {
-    /// Performs a run on Eddy.
+    /// Performs one run with Eddy (rather than Maelstrom) as the test harness. `is_first` is true for the task's first
+    /// run.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed, is_first: bool) -> Result<RunResult> {
         match self {
             Purpose::Show(reporting, workbench) => {
@@ -65,16 +69,20 @@ impl Purpose {
         match (self, run.outcome()) {
             (_, Outcome::HarnessError(_)) => true,
             (Purpose::Assess(Storage::Everything), _) => false,
-            // Stop after a run that aborted without a verdict. Such programs are often also the slowest to test.
+            // Stop if the run aborted without a verdict. A program that causes an abort is often also very slow to
+            // test.
             (Purpose::Assess(_), _) => !has_verdict,
             (Purpose::Search(_), Outcome::Bug(_)) => true,
             (Purpose::Survey, Outcome::Bug(_)) => false,
+            // Stop if the run has no verdict. The exception is a run that was discarded because the machine was
+            // overloaded.
             (Purpose::Search(_) | Purpose::Survey, _) => !has_verdict && !run.is_discarded(),
             (Purpose::Show(..), _) => run.has_failed(),
         }
     }
 
-    /// Returns the indices of the failed runs that should be stored.
+    /// Returns the indices of the failed runs that should be stored. A survey stores the first run with each kind of
+    /// failure.
     pub(super) fn failures_to_store(&self, result: &SuiteResult) -> Vec<usize> {
         let mut seen_kinds = BTreeSet::new();
         let mut has_new_failure_kind = |run: &RunResult| {
@@ -92,8 +100,8 @@ impl Purpose {
     }
 }
 
-/// Replays a simulated run in order to store it, and adds the directory, logs and explanation to `result`. The outcome
-/// in `result` never changes, even if the store is not writable or the program is not deterministic.
+/// Replays a simulated run and stores the replay. Then copies the replay's directory path, log lines and explanation
+/// into `result`. This never changes the outcome in `result`, even if storing fails or the replay behaves differently.
 pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored_run = match run::run_and_store(spec, seed) {
         Err(error) if error.is::<Interrupted>() => return,

@@ -1,6 +1,7 @@
-//! Produces the reference results that ship with Eddy, which are the metrics of this project's own solutions. Eddy
-//! cannot compute them itself, because the solutions are not linked into it. Only the test that generates those results
-//! uses this module.
+//! Produces the *reference results*: the metrics of this project's own solutions, which ship with Eddy for comparison.
+//!
+//! The solutions are not linked into the `eddy` binary, so the binary cannot compute these results. A test computes
+//! them instead, and that test is the only user of this module.
 
 use std::path::Path;
 
@@ -16,7 +17,8 @@ use crate::simulation::Run;
 use crate::spec::RunPlan;
 use crate::suite::Suite;
 
-/// Returns the simulated job for the official test of a challenge, as every command would run it.
+/// Returns a job that simulates the official test of a challenge. The job has the same settings that Eddy's commands
+/// use by default.
 fn official_job(challenge: &str) -> Job {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
@@ -34,7 +36,7 @@ fn official_job(challenge: &str) -> Job {
         .expect("the official options fit together")
 }
 
-/// Returns the seeds of the reference results for a challenge, such as `3d`.
+/// Returns the seeds that the reference results use for `challenge`, which is a name such as `3d`.
 ///
 /// # Panics
 ///
@@ -43,8 +45,9 @@ pub fn reference_seeds(challenge: &str) -> Vec<u64> {
     official_job(challenge).seeds().map(|seed| seed.0).collect()
 }
 
-/// Simulates the official test of a challenge on Rust nodes, inside this process. Unlike a simulation of the compiled
-/// program, this gives the same result with every compiler, C library and operating system.
+/// Simulates the official test of a challenge. The nodes are created by `make_node` and run inside this process. The
+/// result is therefore the same with every compiler, C library and operating system. Simulating a compiled binary gives
+/// no such guarantee.
 ///
 /// # Panics
 ///

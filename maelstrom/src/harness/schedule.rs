@@ -1,5 +1,7 @@
-//! The scheduler that every command uses. It performs the runs of all jobs with as much parallelism as the machine
-//! allows.
+//! Schedules test runs, with as much parallelism as the machine allows. Every command uses this scheduler.
+//!
+//! A *job* is a test with a list of seeds, and has one *run* per seed. A job's `bench` field selects the test harness:
+//! `Bench::Simulated` is Eddy in virtual time, `Bench::Eddy` is Eddy in real time, and `Bench::Maelstrom` is Maelstrom.
 
 #![expect(
     clippy::disallowed_methods,
@@ -24,31 +26,34 @@ use super::{Harness, Purpose, overload};
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 
-/// The real-time load that one core can handle, in operations per second on a single node. With this value, two cores
-/// can concurrently run either all broadcast suites, or two tests of 1,000 ops/s each, without degrading the metrics of
-/// the bundled solutions.
+/// The work that one core can handle in real-time runs, in operations per second. With this value, a two-core machine
+/// runs all broadcast suites at once, or two tests of 1,000 ops/s each. Neither load degrades the metrics of the
+/// bundled solutions.
 const OPERATIONS_PER_CORE: f64 = 2000.0;
 
-/// The extra work per node for each operation, as a fraction of one operation. Work grows with the node count because
-/// most programs forward operations to their peers.
+/// How much each node adds to the cost of an operation. An operation in a cluster of `n` nodes counts as
+/// `1 + WORK_PER_NODE * n` operations, because most programs forward operations to their peers.
 const WORK_PER_NODE: f64 = 0.2;
 
-/// The minimum fraction of a core that is reserved for a real-time run. This bounds the number of processes.
+/// The minimum fraction of a core that is reserved for a real-time run. This minimum caps the number of concurrent
+/// runs, and thus the number of node processes.
 const CORE_SHARE_MIN: f64 = 0.1;
 
-/// After it starts a real-time run, the scheduler waits this long for each of the run's nodes before it starts the next
-/// run. An interpreter needs about this long to start, and nodes would miss the `init` timeout if several clusters
-/// started at once.
+/// The time that one node needs to start, which is about the startup time of an interpreter. After starting a real-time
+/// run, the scheduler pauses for this time multiplied by the node count. Otherwise several clusters would start at
+/// once, and their nodes would not answer `init` in time.
 const STARTUP_TIME_PER_NODE: Duration = Duration::from_millis(40);
 
-/// The open-file limit is raised to accommodate this many nodes per core. macOS allows only 256 files by default.
+/// The maximum number of concurrent nodes per core. The scheduler raises the open-file limit to fit these nodes,
+/// because macOS allows only 256 files by default.
 const NODES_PER_CORE: usize = 100;
 
-/// The maximum number of concurrent nodes. Many more nodes would need a higher open-file limit than macOS permits.
+/// The maximum number of concurrent nodes on any machine. A much larger number would need more open files than macOS
+/// permits.
 const NODES_MAX: usize = 1500;
 
-/// The stack size of a run's thread, which matches the main thread's stack size. The checkers recurse into nested
-/// values from the nodes.
+/// The stack size of the thread that performs a run. The size is the same as for the main thread, because the checkers
+/// recurse into nested values from the nodes, and the nesting can be deep.
 const STACK_BYTES: usize = 8 << 20;
 
 impl Harness {
@@ -57,15 +62,15 @@ impl Harness {
     ///
     /// # Errors
     ///
-    /// Returns an error if signals cannot be handled, a thread cannot be started, or a shard's result cannot be
-    /// written.
+    /// Returns an error if signal handlers cannot be installed or a thread cannot be started. If the seeds are sharded
+    /// across machines, also returns an error if this machine's result cannot be written.
     pub fn run(&self) -> Result<Vec<SuiteResult>> {
         self.run_each(|_, _| {})
     }
 
-    /// Like [`Harness::run`], but calls `on_finished` with the index and result of each job as soon as its last run
-    /// ends. Jobs start in order, except that Maelstrom jobs come last. The progress bar is hidden while `on_finished`
-    /// runs.
+    /// Like [`Harness::run`], but calls `on_finished` as soon as a job's last run ends. The callback receives the job's
+    /// index and result, and the progress bar is hidden during the call. Jobs start in order, except that Maelstrom
+    /// jobs come last.
     ///
     /// # Errors
     ///
@@ -100,8 +105,8 @@ impl Harness {
                 for seed in job.seeds() {
                     let share = core_share(job, seed, cores);
                     scheduler.wait_for_capacity(share);
-                    // `share` is only an estimate of the cores that the run needs. A swarm (a search over many
-                    // randomized runs) saturates the machine, so also measure the actual load.
+                    // `share` is only an estimate. A swarm (a search over many randomized runs) saturates the machine,
+                    // so before starting a run of a swarm, also wait until the measured load is low enough.
                     while job.is_real_time_swarm()
                         && !scheduler.running.is_empty()
                         && !overload::has_capacity()
@@ -157,7 +162,7 @@ impl Harness {
         Ok(results.into_values().collect())
     }
 
-    /// Groups jobs that can share their runs into a [`Series`], and returns all series in execution order.
+    /// Groups the jobs, so that jobs with identical runs share one [`Series`]. Returns all series in execution order.
     fn group_into_series(&self) -> Vec<Series<'_>> {
         let mut all_series: Vec<Series<'_>> = Vec::new();
         for (job_index, job) in self.jobs.iter().enumerate() {
@@ -176,23 +181,25 @@ impl Harness {
                 }),
             }
         }
-        // Maelstrom runs need the whole machine. Put them last, so that the other runs can overlap.
+        // A Maelstrom run needs the whole machine. Put Maelstrom jobs last, so that all other runs can overlap with
+        // each other.
         all_series.sort_by_key(|series| series.job.bench == Bench::Maelstrom);
         all_series
     }
 }
 
-/// The runs of one test. Jobs that differ only in the targets for their metrics share a series.
+/// The runs of one test, one per seed. Several jobs share a series if they run the same test and differ only in their
+/// performance targets.
 struct Series<'a> {
     job: &'a Job,
     /// The indices in `Harness::jobs` of the jobs that share this series.
     job_indices: Vec<usize>,
-    /// The finished runs in seed order. [`Purpose::stops_after`] is applied in this order, so the result does not
-    /// depend on the core count.
+    /// The finished runs in seed order, without gaps. [`Purpose::stops_after`] sees the runs in this order, so the run
+    /// that ends the series does not depend on the number of cores.
     runs: Vec<RunResult>,
-    /// The runs that finished out of order, by index.
+    /// The finished runs that are still waiting for an earlier run, keyed by run index.
     out_of_order: BTreeMap<usize, RunResult>,
-    /// The number of runs, once all have started.
+    /// The total number of runs. It is `None` until the last run has started.
     total_runs: Option<usize>,
     is_finished: bool,
 }
@@ -216,10 +223,11 @@ impl Series<'_> {
     }
 }
 
-/// A run that has ended. The result is `None` if the user interrupted the run.
+/// A report that a run has ended.
 struct RunCompletion {
     series: usize,
     run_index: usize,
+    /// `Err` if the run panicked, and `Ok(None)` if the user interrupted it.
     result: thread::Result<Option<RunResult>>,
 }
 
@@ -232,13 +240,14 @@ struct Scheduler<'a> {
     running: BTreeMap<(usize, usize), f64>,
     receiver: mpsc::Receiver<RunCompletion>,
     bar: ProgressBar,
+    /// Estimates how long the remaining Maelstrom runs will take.
     estimate: Estimate,
     on_finished: &'a mut dyn FnMut(usize, &SuiteResult),
 }
 
 impl Scheduler<'_> {
-    /// Reports that a run has started. `index` is the index of its series. For Maelstrom, also prints the remaining
-    /// time, even without a terminal.
+    /// Shows in the progress bar that a run has started. For a Maelstrom run, the message includes the estimated time
+    /// left. If there is no terminal for the progress bar, the Maelstrom message is printed to stderr instead.
     fn report_run_start(&mut self, index: usize, run_index: usize) {
         let job = self.series[index].job;
         let mut message = job.suite.name.clone();
@@ -258,9 +267,10 @@ impl Scheduler<'_> {
         self.bar.set_message(message);
     }
 
-    /// Processes completed runs until `share` cores are free for a new run, or until no runs are active.
+    /// Handles the completions of runs until `share` cores are free, or until no run is active.
     fn wait_for_capacity(&mut self, share: f64) {
         while !self.running.is_empty() {
+            // `request.jobs` is the limit that the user set on concurrent runs.
             let has_capacity = self.running.values().sum::<f64>() + share <= self.cores
                 && (self.running.len() as u64) < self.harness.request.jobs.unwrap_or(u64::MAX);
             let completion = if has_capacity {
@@ -277,7 +287,8 @@ impl Scheduler<'_> {
                 .unwrap_or_else(|panic| resume_unwind(panic))
             {
                 let series = &mut self.series[completion.series];
-                // A real-time search is not reproducible anyway, so report a bug without waiting for earlier seeds.
+                // In a real-time search for bugs, take the runs in completion order, so that a bug is reported without
+                // waiting for earlier seeds. Such a search is not reproducible anyway.
                 let run_index = match (&series.job.purpose, series.job.bench) {
                     (Purpose::Search(_), Bench::Eddy) => series.runs.len(),
                     _ => completion.run_index,
@@ -288,8 +299,9 @@ impl Scheduler<'_> {
         }
     }
 
-    /// Appends the completed runs of a series in seed order, until [`Purpose::stops_after`] ends the series. When the
-    /// series ends, stores its failed runs and reports the result of each job.
+    /// Moves finished runs from `out_of_order` to `runs`, in seed order. The series ends after its last run, or earlier
+    /// if [`Purpose::stops_after`] says so. When the series ends, this method saves the failed runs and reports the
+    /// result of each job.
     fn advance_series(&mut self, index: usize) {
         let series = &mut self.series[index];
         if series.is_finished {
@@ -319,7 +331,7 @@ impl Scheduler<'_> {
     }
 }
 
-/// Returns the number of nodes that may run at a time.
+/// Returns the maximum number of nodes that may run concurrently.
 fn nodes_max(cores: usize) -> usize {
     (cores * NODES_PER_CORE).min(NODES_MAX)
 }
@@ -327,8 +339,8 @@ fn nodes_max(cores: usize) -> usize {
 /// Estimates how many cores the run with `seed` will keep busy.
 fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
     match (&job.purpose, job.bench) {
-        // The console can show only one run at a time. Maelstrom's JVM uses every core, and its runs all update the
-        // same `latest` link.
+        // These runs must not overlap. `Purpose::Show` prints a run to the console, which can show only one run at a
+        // time. Maelstrom's JVM uses every core, and all Maelstrom runs update the same `latest` symlink.
         (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
         (_, Bench::Simulated) => 1.0,
         (_, Bench::Eddy) => {

@@ -1,5 +1,8 @@
-//! Selects the seeds of a test. The selection depends only on the test's configuration, so every command uses the same
-//! seeds.
+//! Selects the seeds of a test. The selection depends only on the test's configuration, so all of Eddy's commands use
+//! the same seeds for the same test.
+//!
+//! A seed is *weak* if its run is a poor test of partitions, because the network is almost never or almost always
+//! partitioned. The selection may skip weak seeds.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -8,27 +11,28 @@ use crate::seed::Seed;
 use crate::simulation::Shard;
 use crate::spec::{Seeds, TestSpec};
 
-/// The number of seeds to probe before deciding whether to skip weak seeds. A seed is *weak* if it does not exercise
-/// partitions, because the network is almost never or almost always partitioned. If all probed seeds are weak, the
-/// test's options are assumed to be the cause, and no seed is skipped. In the official tests, at least one seed in five
-/// exercises partitions.
+/// The number of seeds to examine before deciding whether to skip weak seeds. If all of these seeds are weak, the
+/// test's options probably make every seed weak, so no seeds are skipped. In the official tests, at most four out of
+/// five seeds are weak.
 const SEEDS_TO_PROBE: u64 = 100;
 
-/// The seeds that this machine runs. With `EDDY_SHARD`, the seeds of a test are split into shards, one per machine.
+/// The seeds that this machine runs. The environment variable `EDDY_SHARD` splits a test's seeds into shards, one per
+/// machine.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SeedList {
-    /// The seeds of all shards, before any are skipped.
+    /// The full range of seeds, before sharding and before skipping weak seeds.
     range: RangeInclusive<u64>,
-    /// Whether to skip seeds for which the network is almost never or almost always partitioned. Each skipped seed is
-    /// replaced by a later seed.
+    /// Whether to skip weak seeds. Each skipped seed is replaced by a later seed, so the number of seeds stays the
+    /// same.
     skips_weak_seeds: bool,
     /// This machine's shard. Only tests with `--seeds` are sharded.
     pub shard: Option<Shard>,
 }
 
 impl SeedList {
-    /// Returns the seeds for a test. If the test specifies no seeds, the number of seeds is `default_count`. If the
-    /// test specifies a range, that range is used. Otherwise, the seeds start at `first_seed`, which defaults to 1.
+    /// Returns the seeds for a test. The test may specify a range of seeds, a number of seeds, or neither. A range is
+    /// used as is. Without a range, the seeds start at `first_seed` (1 by default), and their number defaults to
+    /// `default_count`.
     ///
     /// # Errors
     ///
@@ -71,8 +75,8 @@ impl SeedList {
         let seeds = (*self.range.start()..=u64::MAX)
             .map(Seed)
             .filter(|seed| !self.skips_weak_seeds || spec.exercises_partitions(*seed));
-        // The program's path may differ between machines, so assign seeds to shards by workload name rather than by
-        // command line.
+        // All machines must agree on the shard of each seed. The assignment therefore depends on the workload's name.
+        // The command line would not work, because the program's path may differ between machines.
         let is_in_shard = |number| {
             self.shard
                 .is_none_or(|shard| shard.has_seed(spec.workload.name(), number))
@@ -83,7 +87,7 @@ impl SeedList {
             .filter_map(move |(number, seed)| is_in_shard(number).then_some(seed))
     }
 
-    /// Returns the number of seeds. For a shard, the result may be one too high.
+    /// Returns the number of seeds. If the list is sharded, the result may exceed the true number by 1.
     pub fn count(&self) -> u64 {
         let total = (self.range.end() - self.range.start()).saturating_add(1);
         self.shard.map_or(total, |shard| shard.share_of(total))
@@ -91,7 +95,7 @@ impl SeedList {
 }
 
 impl fmt::Display for SeedList {
-    /// Writes the seeds of all shards, such as `seeds 1..200`.
+    /// Describes the whole list, ignoring sharding. An example is `seeds 1..200`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (first, last) = (self.range.start(), self.range.end());
         if self.skips_weak_seeds {

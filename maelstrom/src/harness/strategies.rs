@@ -1,7 +1,8 @@
-//! The search strategies of `eddy test 3c --swarm`. A swarm is a search for bugs in which each seed chooses the
-//! cluster, the load and the faults. Successive seeds cycle through the strategies.
+//! The strategies that a swarm uses to test a challenge, as in `eddy test 3c --swarm`. A *swarm* searches for bugs by
+//! performing many runs. Each run's seed determines the cluster, the load and the faults. Successive seeds use the
+//! strategies in rotation.
 //!
-//! Each strategy is a set of options for `eddy test -w NAME --swarm`, so every run has an ordinary replay command.
+//! A *strategy* is a set of options for `eddy test -w NAME --swarm`, so an ordinary command can replay any run.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,24 +20,27 @@ use crate::seed::Seed;
 use crate::spec::{RunPlan, TestConfig, TestSpec};
 use crate::suite::{Requirements, Strategy};
 
-/// Every seed that is a multiple of this number runs with `--preempt`, as does every seed of the high-load strategy.
-/// Preemption pauses a node's threads to expose races, and makes a run about twice as slow.
+/// A simulated run uses `--preempt` if its seed is a multiple of this number, or if it uses the high-load strategy.
+/// Preemption pauses a node's threads to expose races. It makes a run about twice as slow.
 const PREEMPTION_SEED_INTERVAL: u64 = 4;
 
 /// The tests that a swarm uses to search one program for bugs.
 #[derive(Clone, Debug)]
 pub struct Strategies {
-    /// The strategies and their tests, which successive seeds cycle through.
+    /// Each strategy, paired with its test. Successive seeds cycle through this list.
     rotation: Vec<(Strategy, TestSpec)>,
     /// A fault-free control test, which shows whether the cluster can serve requests at all.
     control: TestSpec,
-    /// Set when the search is over, to cancel the remaining real-time runs.
+    /// Becomes true when the search is over, which cancels the remaining real-time runs.
     is_canceled: Arc<AtomicBool>,
 }
 
 impl Task {
-    /// Turns this task into a search for bugs. The faults in `overrides` are added to the faults that a solution must
-    /// survive. The other options in `overrides` take precedence over the options of every strategy.
+    /// Turns this task (a test suite and the program under test) into a search for bugs.
+    ///
+    /// The search injects the task's own faults and the faults in `overrides`. The other options in `overrides` take
+    /// precedence over the options of every strategy. If `has_partitions` is true, the program must tolerate partitions
+    /// even if they are not among those faults. `workbench` provides the known workloads.
     ///
     /// # Errors
     ///
@@ -47,8 +51,8 @@ impl Task {
         mut overrides: TestConfig,
         workbench: &Workbench,
     ) -> Result<Task> {
-        // Resolve the options as if the run were simulated, because some faults exist only in simulation. `Job::new`
-        // validates the faults again once the harness is chosen.
+        // Resolve the options as if the run were simulated, because some faults exist only in simulation. Whether the
+        // run really is simulated is decided later, and `Job::new` then validates the faults again.
         let force_simulation = TestConfig {
             simulate: true,
             ..TestConfig::default()
@@ -80,15 +84,15 @@ impl Task {
                 )?,
             ));
         }
-        // In the control run, the strategy's options take precedence, because the user's rate and time limit may be too
-        // low to reach a verdict.
+        // In the control test, the options of the `NoFaults` strategy take precedence over `overrides`, because the
+        // user's rate and time limit may be too low to reach a verdict.
         let control = resolve(TestConfig {
             swarm: false,
             ..requirements
                 .config(Strategy::NoFaults)
                 .layered_over(overrides)
         })?;
-        // Drop the suite's limits on latency and messages, because they apply only with the official options.
+        // Drop the suite's limits on latency and message counts. They apply only to runs with the suite's own options.
         self.suite.limits.clear();
         self.config = TestConfig {
             simulate,
@@ -104,7 +108,7 @@ impl Task {
 }
 
 impl Strategies {
-    /// Configures all tests for the given harness.
+    /// Configures all tests to run on the test harness `bench`, which determines whether they are simulated.
     pub(super) fn set_harness(&mut self, bench: Bench) {
         let tests = self.rotation.iter_mut().map(|(_, spec)| spec);
         for spec in tests.chain([&mut self.control]) {
@@ -117,7 +121,7 @@ impl Strategies {
         self.is_canceled.store(true, Ordering::Relaxed);
     }
 
-    /// Returns the strategy and the test to run with a seed.
+    /// Returns the strategy that `seed` selects, and the test for that strategy.
     pub fn test_for_seed(&self, seed: Seed) -> (Strategy, TestSpec) {
         let rotation_index = seed.0.wrapping_sub(1) % self.rotation.len() as u64;
         let (strategy, mut spec) = self.rotation[rotation_index as usize].clone();
@@ -126,9 +130,11 @@ impl Strategies {
         (strategy, spec)
     }
 
-    /// Performs the run for `seed`. Faults can keep correct nodes from answering, so an inconclusive run does not prove
-    /// a bug. Such a run is repeated without faults. If the fault-free run also fails, the program is broken, and that
-    /// run is returned instead.
+    /// Runs the test for `seed`, followed by the control test if the result is inconclusive.
+    ///
+    /// An inconclusive result does not prove a bug, because faults can keep correct nodes from answering. The control
+    /// test has no faults. If the control test does not pass either, the program is broken, and this method returns the
+    /// control test's result instead.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         let result = self.run(spec, seed)?;
         if result.is_discarded() || !matches!(result.outcome(), Outcome::Inconclusive(_)) {
@@ -142,6 +148,8 @@ impl Strategies {
         if control_run.is_discarded() {
             return Ok(control_run);
         }
+        // Accept the control test even if it failed, provided that its only problem is slow replication: some values
+        // arrived after the final reads.
         if control_run.outcome() == Outcome::Passed || control_run.has_only_late_values() {
             return Ok(result);
         }
@@ -154,8 +162,9 @@ impl Strategies {
         Ok(control_run)
     }
 
-    /// Performs one run. A real-time run cannot be replayed later, so it is stored immediately if it reveals a bug.
+    /// Runs one test once. A real-time run cannot be replayed later, so it is stored immediately if it reveals a bug.
     fn run(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+        // A swarm injects so many faults that even correct nodes may answer too few requests for a verdict.
         let with_swarm_flag = |result| RunResult {
             may_lack_verdict: spec.config.swarm,
             ..result
@@ -172,7 +181,8 @@ impl Strategies {
         if has_stalled && result.outcome() != Outcome::Passed {
             result.termination = RunTermination::Overloaded;
         } else if result.bug_reason().is_some() {
-            // Only the first bug is reported, so only its run is stored and becomes `store/latest`.
+            // The search reports only its first bug, so store only the first run that finds one. That run becomes
+            // `store/latest`.
             if self.is_canceled.swap(true, Ordering::Relaxed) {
                 return Err(Interrupted.into());
             }

@@ -1,4 +1,5 @@
-//! Defines tasks. A task pairs a suite with the program under test.
+//! Defines tasks. A *task* applies a suite to the program under test. A *suite* is a named test: a set of options, plus
+//! target values for the test's metrics.
 
 use std::path::Path;
 
@@ -13,15 +14,18 @@ use crate::suite::Suite;
 /// A suite together with the program under test.
 #[derive(Clone, Debug)]
 pub struct Task {
-    /// The suite, which provides the test's name and the targets for its metrics.
+    /// The suite. It has two kinds of target: `limits` come from Fly.io's challenge, and `goals` from the suite's
+    /// author.
     pub suite: Suite,
-    /// The test configuration.
+    /// The suite's parsed options, together with the program and its arguments.
     pub config: TestConfig,
+    /// Why the task is run, for example to assess the program or to search for a bug.
     pub purpose: Purpose,
 }
 
 impl Task {
-    /// Creates a task by parsing the options of `suite`.
+    /// Creates a task that assesses `program` and stores no simulated runs. `workbench` provides the workloads and
+    /// faults that the suite's options can name.
     ///
     /// # Errors
     ///
@@ -40,7 +44,9 @@ impl Task {
 
     /// Returns the task with `overrides` applied to the suite's options.
     pub fn with_overrides(mut self, overrides: TestConfig) -> Task {
-        // A node that is killed or paused cannot answer, so no program could meet the suite's availability requirement.
+        // If the overrides add a fault that kills or pauses nodes, those nodes cannot answer requests. No program could
+        // then be as available as the suite requires. Remove that requirement, along with the targets for `Metric::Ok`
+        // (the fraction of successful operations).
         if overrides.stops_nodes() && !self.config.stops_nodes() {
             self.config.availability = None;
             self.suite.limits.remove(&Metric::Ok);

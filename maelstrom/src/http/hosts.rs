@@ -1,7 +1,8 @@
 //! Validates the `Host` header for all of Eddy's servers.
 //!
-//! Any web page that the user has open can point its own domain name at this machine (DNS rebinding), and then read a
-//! local server's responses. The `Host` header of such a request still contains the attacker's domain.
+//! This check protects against DNS rebinding. In that attack, a web page in the user's browser makes its own domain
+//! name resolve to the user's computer. The page can then read the responses of a local server. Its requests still
+//! carry the attacker's domain in the `Host` header, so the server can reject them.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -15,17 +16,19 @@ const HTTP_PORT: u16 = 80;
 
 /// The values of `Host` that a server accepts.
 pub(crate) enum Hosts {
-    /// Only `127.0.0.1` and `localhost`, with this port.
+    /// Accepts only `127.0.0.1` and `localhost`, and only with the given port.
     Exactly(u16),
-    /// `localhost`, any IP address, and the given host name. Any port is accepted, because a tunnel may change the
-    /// port.
+    /// Accepts `localhost`, any IP address, and the given host name. Accepts any port, because a user who connects
+    /// through a tunnel may use a different port.
     Local(String),
-    /// Any host name. The user has exposed the server to other machines, which may reach it under any name.
+    /// Accepts any host name. This is for a server that the user has exposed to other machines, which may reach it
+    /// under any name.
     Any,
 }
 
 impl Hosts {
-    /// Returns the accepted hosts for a server that was configured with the host `name` and is bound to `address`.
+    /// Returns the hosts that a server should accept. `name` is the server's configured host name, and `address` is the
+    /// address that it is bound to.
     pub fn for_server(name: &str, address: SocketAddr) -> Hosts {
         if address.ip().is_loopback() {
             Hosts::Local(name.to_owned())
@@ -34,7 +37,7 @@ impl Hosts {
         }
     }
 
-    /// Returns whether a host, with an optional port, is accepted.
+    /// Returns whether `host` is accepted. `host` may include a port.
     pub fn accepts(&self, host: &str) -> bool {
         let Some(authority) = host
             .parse::<Authority>()

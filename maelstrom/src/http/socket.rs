@@ -1,4 +1,4 @@
-//! An adapter that lets hyper use a blocking socket on the connection's own thread.
+//! An adapter that lets hyper use a blocking socket. Each connection runs on its own thread.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
@@ -22,7 +22,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of bytes that are read at a time.
 const CHUNK_BYTES: usize = 8192;
 
-/// A connection's socket, which is served by a single thread.
+/// The socket of one connection. Only that connection's thread uses it.
 pub(super) struct Socket {
     stream: TcpStream,
     /// The time of the last write to the client.
@@ -45,7 +45,8 @@ impl Socket {
         })
     }
 
-    /// Polls a connection until it ends.
+    /// Polls hyper's `connection` future until it completes. Blocks the thread whenever the future cannot make
+    /// progress.
     ///
     /// # Errors
     ///
@@ -76,12 +77,13 @@ impl Socket {
         }
     }
 
-    /// Closes the connection. Remaining input is drained for up to `CLOSE_TIMEOUT`, because closing a socket with
-    /// unread input could make the client lose the response.
+    /// Closes the connection. First reads and discards the remaining input for up to `CLOSE_TIMEOUT`, because closing a
+    /// socket with unread input could make the client lose the response.
     ///
     /// # Errors
     ///
-    /// Returns an error if the client has disconnected, or is still sending when the timeout expires.
+    /// Returns an error if the client has disconnected, or does not close its side of the connection before the
+    /// timeout.
     pub fn close(&self) -> io::Result<()> {
         let deadline = now() + CLOSE_TIMEOUT;
         self.stream.shutdown(Shutdown::Write)?;
@@ -93,8 +95,8 @@ impl Socket {
         }
     }
 
-    /// Sets the deadline for reads. Fails if the deadline has passed, because `set_read_timeout` rejects a zero
-    /// timeout.
+    /// Sets the deadline for reads. Fails if the deadline has passed: the time left is then zero, which
+    /// `set_read_timeout` rejects.
     fn set_read_deadline(&self, deadline: Instant) -> io::Result<()> {
         let time_left = deadline.saturating_duration_since(now());
         self.stream.set_read_timeout(Some(time_left))
@@ -115,7 +117,8 @@ impl Wake for ThreadWaker {
 }
 
 impl hyper::rt::Read for &Socket {
-    /// Reads the available data without blocking, so that hyper writes its pending output before the thread waits.
+    /// Returns `Pending` instead of blocking, which gives hyper a chance to write its buffered output. `Socket::drive`
+    /// then waits for input.
     fn poll_read(
         self: Pin<&mut Self>,
         _: &mut Context<'_>,

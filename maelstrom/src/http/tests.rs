@@ -1,4 +1,4 @@
-//! Tests the server over a real socket, with requests that are known to break servers.
+//! Tests the HTTP server over a real socket. The tests send requests that HTTP servers often mishandle.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -18,7 +18,8 @@ impl Response {
     }
 }
 
-/// Responds with the request's method, URI and body.
+/// A request handler that echoes the method, URI and body. It rejects the path `/foreign`, and serves an event stream
+/// at `/events`.
 struct EchoSite;
 
 impl Site for EchoSite {
@@ -39,14 +40,14 @@ impl Site for EchoSite {
     }
 }
 
-/// An event source that counts down. It yields an event for each even count, returns `Pending` for each odd count, and
-/// ends at zero.
+/// An event source that decrements its count on each poll. It yields an event if the new count is even, returns
+/// `Pending` if the count is odd, and ends at zero.
 struct Countdown(u8);
 
 impl Events for Countdown {
     fn next(&mut self, waker: &Waker) -> Poll<Option<Bytes>> {
         let waker = waker.clone();
-        // Wake the connection from another thread, so that it polls again after `Pending`.
+        // Wake the connection's task from another thread, so that the task polls this source again after `Pending`.
         thread::spawn(move || waker.wake());
         self.0 -= 1;
         match self.0 {
@@ -60,7 +61,7 @@ impl Events for Countdown {
 fn start_server() -> SocketAddr {
     let server = Server::listen("127.0.0.1", 0).unwrap();
     let address = server.address();
-    // The thread ends with the test program.
+    // The server thread runs until the test process exits.
     thread::spawn(move || server.run(EchoSite));
     address
 }
@@ -112,6 +113,7 @@ fn oversized_body_is_rejected_before_it_arrives() {
         assert_response(&send(address, head + "some of it"), status, "");
     }
     let chunked_head = "POST /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
+    // Nine chunks of 512 KiB exceed the 1 MiB limit on a request body.
     let chunk = format!("{:x}\r\n{}\r\n", 1 << 19, "x".repeat(1 << 19));
     assert_response(
         &send(address, chunked_head.to_owned() + &chunk.repeat(9)),

@@ -8,7 +8,8 @@ const AVOID_DURATION: Duration = Duration::from_secs(5);
 /// A round-robin load balancer.
 pub(super) struct Balancer {
     next_node: usize,
-    /// For each node, the time until which it is avoided.
+    /// For each node, the time at which the balancer stops avoiding it. `None` means that the node is not being
+    /// avoided.
     avoid_until: Vec<Option<Instant>>,
 }
 

@@ -1,4 +1,4 @@
-//! Converts the faults of a running cluster to JSON for the web page.
+//! Formats a running cluster's faults as JSON. A web page uses the JSON to display the cluster live.
 
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ use serde_json::{Value as Json, json};
 /// The maximum number of faults that are shown. Older faults are omitted.
 const DISPLAYED_FAULTS_MAX: usize = 100;
 
-/// Returns the faults injected so far. Times are in microseconds since the start of the history. In the JSON, a fault's
-/// end time (`to`) is `null` while the fault is active.
+/// Returns the most recently injected faults as a JSON array. Times are in microseconds since the start of the history.
+/// A fault's end time (`to`) is `null` while the fault is active.
 pub(super) fn to_json(faults: &Faults) -> Json {
     let mut intervals_by_index = faults.clone().intervals(Duration::MAX);
     intervals_by_index.sort_by_key(|fault| fault.index);
@@ -24,8 +24,10 @@ pub(super) fn to_json(faults: &Faults) -> Json {
             "name": fault.name,
             "from": micros(fault.from),
             "to": fault.repair.map(|_| micros(fault.to)),
-            // The nodes that the fault stops. A partition does not stop any nodes.
+            // The nodes that the fault affects. This list is empty for a partition, whose cut links are listed under
+            // "blocked".
             "nodes": if is_partition { &[][..] } else { &fault.nodes },
+            // A short label for the fault's location, such as `n1, n3`, or `n0, n1 | n2` for a partition.
             "place": fault.place,
         });
         if is_partition {
@@ -61,6 +63,7 @@ mod tests {
     #[test]
     fn fault_intervals_and_node_statuses_match_history() {
         let mut faults = Faults::default();
+        // The entries are 10 ms apart, so n1 is killed at 0 ms and restarted at 30 ms.
         let entries = history(
             "nemesis info kill {\"n1\" :killed}
              nemesis info pause {\"n2\" :paused}

@@ -1,7 +1,9 @@
-//! Access control for a live cluster. Only clients that know the cluster's URL may use it.
+//! Access control for a live cluster, which is a running cluster that accepts commands over HTTP. Only clients that
+//! know the cluster's URL may use it.
 //!
-//! Any web page that the user has open can send requests to localhost. The URL therefore contains a secret token.
-//! Requests for another host name are rejected to prevent DNS rebinding. Cross-origin requests are also rejected.
+//! Any web page that the user has open can send requests to localhost. The URL therefore contains a secret token. To
+//! prevent DNS rebinding, a request is rejected unless its `Host` header names this server. Cross-origin requests are
+//! also rejected.
 
 use std::net::SocketAddr;
 
@@ -33,7 +35,7 @@ impl Guard {
     ///
     /// # Errors
     ///
-    /// Returns a response with the reason if the request is not allowed.
+    /// If the request is not allowed, returns an error response that explains why.
     pub fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         let header_values = |name: &str| {
             let headers_with_name = request.headers().get_all(name).into_iter();
@@ -41,6 +43,7 @@ impl Guard {
             headers_with_name.map(|value| value.to_str().unwrap_or_default())
         };
         let reject = |reason| Err(Response::text_error(403, reason));
+        // Accept only `127.0.0.1` and `localhost`, with this server's port.
         let hosts = Hosts::Exactly(self.port);
         hosts.admit(request)?;
         let is_same_origin = |origin: &str| {
@@ -112,6 +115,7 @@ mod tests {
         assert_eq!(check(&guard, path, &[("Host", "example.com")]), Err(403));
     }
 
+    /// Returns the relative path if the guard admits the request, or the HTTP status code if the guard rejects it.
     fn check(guard: &Guard, url: &str, headers: &[(&str, &str)]) -> Result<String, u16> {
         let mut request = Request::get(url);
         for (name, value) in headers {

@@ -13,7 +13,7 @@ const RATE_WINDOW: Duration = Duration::from_secs(2);
 /// The window for two metrics: the latency quantiles, and the number of messages per operation.
 const LATENCY_AND_MESSAGE_WINDOW: Duration = Duration::from_secs(10);
 
-/// The length of the intervals in which messages are counted.
+/// Messages are counted in intervals of this length, instead of being stored one by one.
 const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Counts operations and messages.
@@ -24,9 +24,11 @@ pub(super) struct Metrics {
     message_count: u64,
     /// The times of recent invocations.
     recent_invocations: VecDeque<Duration>,
-    /// The times of recent completions, with the latency if the operation succeeded.
+    /// The time of each recent completion, paired with the operation's latency. Only successful operations have a
+    /// latency.
     recent_completions: VecDeque<(Duration, Option<Duration>)>,
-    /// The start time of each recent `MESSAGE_INTERVAL`, and the number of messages between servers in that interval.
+    /// One entry for each recent `MESSAGE_INTERVAL`: its start time, and the number of messages that servers sent to
+    /// each other during the interval.
     recent_messages: VecDeque<(Duration, u64)>,
 }
 
@@ -51,7 +53,7 @@ impl Metrics {
         }
     }
 
-    /// Returns all metrics as of `now`, the elapsed time of the run.
+    /// Returns the current metrics. `now` is the time since the start of the run.
     pub fn snapshot(&mut self, now: Duration) -> Json {
         let window_start = now.saturating_sub(LATENCY_AND_MESSAGE_WINDOW);
         drop_old_entries(&mut self.recent_invocations, |at| *at < window_start);

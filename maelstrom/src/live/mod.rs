@@ -1,6 +1,8 @@
 //! A live cluster. While it runs, users can watch it, send it requests, and inject faults.
 //!
-//! A live cluster is an ordinary run that accepts [commands](crate::steering) and reports its events:
+//! A live cluster is an ordinary test run that accepts [commands](crate::steering) and reports its events. Commands
+//! come from the cluster's web page or from `curl`. The run's updates change the server's state, and an event stream
+//! carries the changes back to the page. Meanwhile, a checker turns the operations so far into a provisional verdict.
 //!
 //! ```text
 //! page, curl → server → commands → run → updates → state → stream → page
@@ -53,22 +55,24 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct Live {
     workload: AnyWorkload,
     settings: Settings,
+    /// Rejects requests that lack the cluster's secret token.
     guard: Guard,
     commands: Sender<IssuedCommand>,
-    /// The handle that the run uses to append to the update queue.
+    /// The handle through which the run queues its updates for the server.
     pub reporter: Reporter,
-    /// The run's directory, and a function that wakes the run so that it reads new commands. The cell is empty until
-    /// the run starts.
+    /// The run's output directory and its wake function. This is unset until the run starts.
     run: OnceLock<(PathBuf, WakeFn)>,
     state: Mutex<State>,
+    /// The stream of server-sent events to the open pages.
     stream: Arc<Stream>,
 }
 
+/// A function that wakes the run, so that the run reads any new commands.
 type WakeFn = Box<dyn Fn() + Send + Sync>;
 
 impl Live {
-    /// Starts the server on localhost. Returns the cluster, and the source from which the run reads the user's
-    /// commands.
+    /// Starts the server on localhost. Returns the cluster and an `InteractiveSteering`, from which the run reads the
+    /// user's commands.
     ///
     /// # Errors
     ///
@@ -97,18 +101,18 @@ impl Live {
         Ok((live, command_source))
     }
 
-    /// Returns the URL of the page. All other URLs of the cluster are relative to it.
+    /// Returns the URL of the cluster's web page. All other URLs of the cluster are relative to it.
     pub fn page_url(&self) -> String {
         self.guard.base_url()
     }
 
     /// Registers the run's directory, and a function that wakes the run.
     pub fn attach_run(&self, directory: &Path, wake: impl Fn() + Send + Sync + 'static) {
-        // There is only one run, so the cell is still empty.
+        // `set` cannot fail, because a cluster has only one run.
         let _ = self.run.set((directory.to_owned(), Box::new(wake)));
     }
 
-    /// Sends the final verdict to the pages, and closes their streams.
+    /// Sends the final verdict to the open pages, and closes their streams.
     pub fn publish_final_verdict(&self, verdict: Json) {
         let mut state = self.state();
         state.verdict = verdict;
@@ -148,7 +152,8 @@ impl Live {
         loop {
             thread::sleep(TICK_INTERVAL);
             let updates = self.reporter.take_updates();
-            // Sending fails only if the checker thread has died from an uncaught panic.
+            // Pass new operations to the checker thread. Sending fails only if that thread has died from an uncaught
+            // panic.
             if !updates.operations.is_empty() {
                 let _ = operation_sender.send(updates.operations.clone());
             }

@@ -1,4 +1,5 @@
-//! The HTML skeleton of a live cluster's page. JavaScript modules fill in the content.
+//! The HTML skeleton of the page on which the user watches and controls a running cluster. JavaScript modules fill in
+//! the content.
 
 use maud::{Markup, html};
 use serde_json::json;
@@ -14,8 +15,8 @@ const MODULES: [Module; 10] = files! {
         "clock.js";
 };
 
-/// The clock speeds that the user can select, with their labels. A speed is in seconds of cluster time per second of
-/// real time.
+/// The clock speeds that the user can select, with their labels. A speed is the rate of the cluster's clock relative to
+/// real time. At speed 0, the user advances the cluster one message at a time.
 const CLOCK_SPEEDS: [(&str, &str); 4] = [
     ("1", "real time"),
     ("0.1", "1/10"),
@@ -28,8 +29,8 @@ pub(super) fn render_page(live: &Live) -> String {
     let data = json!({
         "nodes": live.settings.nodes,
         "requests": workload.requests(),
-        // Whether the workload has a `load` option, as `jobs` does. That option sets the request rate as a fraction of
-        // the cluster's capacity.
+        // Whether the workload has a `load` option, which sets the request rate as a fraction of the cluster's
+        // capacity. The `jobs` workload is an example.
         "load": live.settings.options.iter().any(|(name, _)| name == "load"),
     });
     let content = html! {

@@ -1,11 +1,16 @@
-//! The HTTP API of a live cluster.
+//! The HTTP API of a *live* cluster, which is a test run that the user controls interactively.
 //!
-//! | request | response | |---|---| | `GET /` | the page | | `POST /nodes/n3` with a message body | the body of the
-//! node's reply | | `POST /nodes` | the reply of the next running node | | `POST /commands` with a [`Command`] |
-//! whether the command was executed | | `GET /state` | the state of the cluster, as JSON | | `GET /events` | the state
-//! and all new events, ten times per second, as server-sent events | | `GET /nodes/n3/log` | the end of the node's
-//! standard error | | `GET /requests` | the request types of the workload's protocol | | `GET /schedule` | the commands
-//! so far, in the format of `eddy test --schedule` |
+//! | request | response |
+//! |---|---|
+//! | `GET /` | the web page |
+//! | `POST /nodes/n3` with a message body | the body of the node's reply |
+//! | `POST /nodes` with a message body | the reply from a running node, chosen in round-robin order |
+//! | `POST /commands` with a [`Command`] | whether the command was executed |
+//! | `GET /state` | the state of the cluster, as JSON |
+//! | `GET /events` | a stream of server-sent events with the state and any new events, ten times per second |
+//! | `GET /nodes/n3/log` | the end of the node's standard error |
+//! | `GET /requests` | the request types of the workload's protocol |
+//! | `GET /schedule` | the commands so far, in the format of `eddy test --schedule` |
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -23,11 +28,11 @@ use crate::report::percent_decode;
 use crate::steering::{self, Command, IssuedCommand};
 use eddy_bench::host::file_names;
 
-/// The number of bytes that are shown from the end of a log.
+/// The number of bytes to show from the end of a node's log.
 const LOG_TAIL_BYTES: u64 = 64 * 1024;
 
-/// The maximum real time that an HTTP request waits for its outcome. The client timeout of the run is not enough,
-/// because that timeout is measured on the cluster's clock, which the user can pause.
+/// The maximum wall-clock time that an HTTP request waits for its outcome. The run has its own timeout for client
+/// requests, but that timeout uses the cluster's clock. If the user pauses that clock, the run's timeout never fires.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Site for Arc<Live> {
@@ -80,14 +85,15 @@ impl Live {
         self.submit(Command::Request { node, body })
     }
 
-    /// Sends a request to the next running node in round-robin order. If that node has just stopped, the run rejects
-    /// the request (status 409), and the following node is tried.
+    /// Sends a request to the next running node in round-robin order. If that node has just stopped, `send_to_node`
+    /// returns status 409, and this method tries the following node.
     fn send_to_next_node(&self, body: Json) -> Response {
         let nodes = &self.settings.nodes;
         let candidates = self.state().candidates(now());
         for node in candidates {
             let response = self.send_to_node(&nodes[node], body.clone());
             let status = response.status();
+            // Tell the load balancer whether the node replied (200) or timed out (504).
             if [200, 504].contains(&status) {
                 let has_replied = status == 200;
                 self.state().balancer.record_reply(node, has_replied, now());
@@ -161,9 +167,11 @@ impl Live {
     }
 }
 
-/// Returns the ID of the last event that a page has received. A reconnecting browser sends the ID in the
-/// `Last-Event-ID` header. A page that takes over the stream from another page sends the ID in the query parameter
-/// `after`.
+/// Returns the ID of the last event that the browser has received. A reconnecting browser sends the ID in the
+/// `Last-Event-ID` header.
+///
+/// The ID may also be in the query parameter `after`. All tabs of a browser share one event stream, which a single tab
+/// reads. When another tab takes over as the reader, it opens a new connection with `after`.
 fn last_event_id(request: &Request<()>) -> Option<u64> {
     let id = request.headers().get("Last-Event-ID");
     let query = request.uri().query().unwrap_or_default();

@@ -1,5 +1,8 @@
-//! Interactive simulated clusters. The seed and the user's commands, such as faults and requests, fully determine a
-//! run, so the server does not keep a cluster running. After each command, the page requests the whole run again.
+//! Serves a web page on which the user controls a simulated cluster. The user issues *commands*, for example to inject
+//! a fault or to send a client request.
+//!
+//! The seed and the commands fully determine a run, so the server does not keep a cluster running. After each command,
+//! the page asks the server to compute the whole run again.
 
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -26,15 +29,16 @@ use eddy_bench::terminal::print;
 
 const MODULES: [Module; 2] = files! { "assets": "simulated.js" "ask.js"; };
 
-/// The initial length of a run, in seconds. The page requests a longer run when playback reaches the end.
+/// The initial length of a run, in seconds. The page animates the run, and asks for a longer run when the animation
+/// reaches the end.
 const INITIAL_SECONDS: u64 = 20;
 
-/// The maximum length of a run, in seconds. The limit exists because the server cannot answer other requests while it
-/// computes a run.
+/// The maximum length of a run, in seconds. The limit exists because the server cannot answer other HTTP requests while
+/// it computes a run.
 const MAX_SECONDS: u64 = 3600;
 
-/// A command may set the request rate to at most this many operations per second, or to the test's own rate, whichever
-/// is higher.
+/// The highest rate of client operations that a command may set, in operations per second. If the test's own rate is
+/// higher, that rate is the limit instead.
 const MAX_RATE: f64 = 1000.0;
 
 /// The initial data that is embedded in the page.
@@ -42,19 +46,21 @@ const MAX_RATE: f64 = 1000.0;
 pub(crate) struct PageData {
     #[serde(skip)]
     pub title: String,
-    /// The parameters that the page sends with every request. The user can change them.
+    /// The initial parameters of the run. The user can change them, and the page sends them to the server whenever it
+    /// asks for a run. The page's script expects the name `question`.
     pub question: Json,
-    /// The request types of the workload's protocol.
+    /// The types of client request that the workload's protocol defines.
     pub requests: Vec<RequestSpec>,
-    /// The lesson steps (successive versions of a solution) that the user can choose from, as objects with `name` and
-    /// `summary`.
+    /// The lesson steps (successive versions of a solution) that the user can choose from. Each step is a JSON object
+    /// with a `name` and a `summary`.
     pub steps: Json,
 }
 
-/// The body of a pending request, and the channel for its response.
+/// The body of a pending HTTP request, and the channel for its response.
 type PendingRequest = (String, Sender<String>);
 
 struct Api {
+    /// Rejects HTTP requests that lack the secret token in the page's URL.
     guard: Guard,
     page: String,
     request_sender: Sender<PendingRequest>,
@@ -81,7 +87,7 @@ impl Site for Api {
 impl Api {
     fn forward_request(&self, body: String) -> Response {
         let (response_sender, response_receiver) = channel();
-        // If the request receiver is gone, the response sender is dropped, and `recv` below fails.
+        // A failed send needs no handling here. It drops `response_sender`, which makes the `recv` below fail.
         let _ = self.request_sender.send((body, response_sender));
         match response_receiver.recv() {
             Ok(response) => Response::with_body("application/json", response),
@@ -90,7 +96,8 @@ impl Api {
     }
 }
 
-/// Serves a cluster's page on localhost until Ctrl-C. The page's requests are answered on the calling thread.
+/// Serves a cluster's page on localhost until the user presses Ctrl-C. `handle_request` answers the page's requests for
+/// runs, and is called on the current thread.
 ///
 /// # Errors
 ///
@@ -131,21 +138,21 @@ fn render_page(page_data: &PageData) -> String {
     render_player_page(&page_data.title, &nav, &data, "simulated.js", &MODULES)
 }
 
-/// A request from the page to compute a run. It contains the commands in the format of a schedule file, and any
-/// settings that override those of the test.
+/// An HTTP request from the page to compute a run. `seed` and `seconds` override the test's settings.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct RunRequest {
+    /// The user's commands, in the text format that `Schedule::parse` reads.
     pub commands: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
-    /// The length of the run, or `None` for `INITIAL_SECONDS`.
+    /// The length of the run in seconds, or `None` to use `INITIAL_SECONDS`.
     pub seconds: Option<u64>,
 }
 
 /// Serves an interactive simulation of Rust nodes in the browser. Users can inject faults at any point in simulated
-/// time, including the past, and watch the consequences. After Ctrl-C, saves the last run in the `store` directory and
-/// returns.
+/// time, including the past, and watch the consequences. When the user presses Ctrl-C, this function saves the last run
+/// in the `store` directory and returns.
 ///
 /// `test` is called to create a fresh test for each run.
 ///
@@ -208,7 +215,8 @@ pub(crate) struct RunParameters {
 }
 
 /// Serves an interactive cluster, starting with the run that `first_request` describes. `simulate` computes each run
-/// that the page requests, and must be deterministic. Returns the last run after Ctrl-C.
+/// that the page requests, and must be deterministic. When the user presses Ctrl-C, returns the most recent run and its
+/// parameters. If `port` is 0, any free port is used.
 ///
 /// # Errors
 ///

@@ -1,4 +1,5 @@
-//! The state of a running cluster, derived from the run's updates.
+//! The state of a running cluster, as `eddy live` shows it on a web page. The run sends `Updates`, from which this
+//! module derives the state. The page receives the state as a stream of server-sent events.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -17,27 +18,28 @@ use eddy_bench::explanation::value_in_words;
 use eddy_bench::text::shortened;
 use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
 
-/// The maximum number of warnings and progress messages that are kept.
+/// The maximum number of notes (warnings and progress messages) that are kept.
 const NOTES_MAX: usize = 50;
 
-/// The maximum length of a message body or a value in the stream, in characters.
+/// Message bodies and operation values are shortened to this many characters before they are sent to the page.
 const TEXT_CHARS_MAX: usize = 1000;
 
-/// If a server-sent event would contain more node messages than this, the messages are sampled: only every 2nd, 4th,
-/// 8th, etc. message is kept.
+/// The approximate limit on the number of network messages in one server-sent event. Above the limit, the event
+/// includes only a sample: every 2nd message, or every 4th, and so on.
 const MESSAGES_MAX: u64 = 150;
 
 /// The current state of the run.
 pub(super) struct State {
     settings: Settings,
     workload: AnyWorkload,
-    /// The time from the start of the network to the start of the history, in microseconds, or `None` until the history
-    /// starts. Times in the message log count from the start of the network, so this offset is subtracted from them.
+    /// The time at which the history of client operations started, in microseconds since the network started. It is
+    /// `None` until the history starts. Subtracting this offset converts a time in the message log to a time in the
+    /// history.
     history_start_us: Option<i64>,
-    /// The last elapsed time that the run reported, and the real time of that report.
+    /// The run's latest clock report: the run's elapsed time, and the real time at which the report was made.
     clock: (Duration, Instant),
-    /// The time of the latest message or operation. It is a lower bound on the elapsed time, which matters if the user
-    /// paused the cluster's clock before the run reported its time again.
+    /// The time of the latest message or operation, which is a lower bound on the elapsed time. The bound matters while
+    /// the user has paused the cluster's clock, because the latest clock report may predate the pause.
     latest_event_time: Duration,
     /// The speed of the cluster's clock relative to real time.
     pace: f64,
@@ -45,13 +47,16 @@ pub(super) struct State {
     pending_invocations: BTreeMap<Process, Operation>,
     metrics: Metrics,
     faults: Faults,
+    /// Infers the state of the nodes from the client operations.
     tracker: Box<dyn Tracker>,
-    /// The last state that each node reported.
+    /// The state that each node most recently reported about itself.
     reported_states: BTreeMap<String, Json>,
     notes: Vec<String>,
+    /// The commands executed so far. For example, a command can kill a node.
     commands: Vec<ScheduledCommand>,
+    /// Chooses the receiving node when the user sends a request without naming a node.
     pub balancer: Balancer,
-    /// The provisional verdict, and the time up to which the history was checked.
+    /// The checker's provisional verdict. It includes the time up to which the history has been checked.
     pub verdict: Json,
     pub is_over: bool,
 }
@@ -90,7 +95,7 @@ impl State {
         }
     }
 
-    /// Returns the elapsed time of the run, extrapolated from the run's last update.
+    /// Returns the elapsed time of the run, extrapolated from the latest clock report.
     pub fn elapsed_time(&self, now: Instant) -> Duration {
         let (reported_time, reported_at) = self.clock;
         let elapsed = now
@@ -99,14 +104,14 @@ impl State {
         self.latest_event_time.max(reported_time + elapsed)
     }
 
-    /// Applies updates, and returns the changes to send to the pages.
+    /// Applies updates from the run, and returns the changes to send to the page.
     pub fn apply(&mut self, updates: Updates) -> Changes {
         let lines = String::from_utf8_lossy(&updates.messages);
         let mut changes = Changes {
             stride: 1,
             ..Changes::default()
         };
-        // Estimate the number of messages from the size of the log, at 300 bytes per message.
+        // Choose the sampling interval. The number of messages is estimated at one per 300 bytes of the log.
         while lines.len() as u64 / 300 / changes.stride > MESSAGES_MAX {
             changes.stride *= 2;
         }
@@ -162,8 +167,8 @@ impl State {
                         self.metrics.record_message(time);
                     }
                 }
-                // A client request is never omitted, because the page needs it to link an operation to a client and a
-                // node.
+                // Sampling never omits the request of a client operation. The page needs that request to find the
+                // operation's client and node.
                 if id % changes.stride == 0 || operation.is_some() {
                     let body = shortened(body, TEXT_CHARS_MAX);
                     changes
@@ -204,7 +209,8 @@ impl State {
         }
     }
 
-    /// Converts an invocation or a completion to JSON. `invocation_index` is the history index of the invocation.
+    /// Converts an invocation or a completion to JSON. `invocation_index` is the history index of the operation's
+    /// invocation, which lets the page pair the two entries.
     fn operation_to_json(&self, operation: &Operation, invocation_index: usize) -> Json {
         let value = match operation.error.as_deref() {
             Some(error) => error.words(),
@@ -226,7 +232,7 @@ impl State {
         })
     }
 
-    /// Returns the indices of the nodes to try for the next request, in order of preference.
+    /// Returns the indices of the running nodes, in the load balancer's order of preference for the next request.
     pub fn candidates(&mut self, now: Instant) -> Vec<usize> {
         let status = |node: usize| faults::node_status(&self.faults, &self.settings.nodes[node]);
         self.balancer
@@ -248,13 +254,14 @@ impl State {
             let reported_state = self.reported_states.get(node);
             (
                 node.clone(),
+                // "knows" is what the tracker has inferred about the node, and "said" is what the node itself reported.
                 json!({ "state": state, "knows": node_summary, "said": reported_state }),
             )
         });
         let nodes: serde_json::Map<String, Json> = nodes.collect();
         json!({
             "workload": self.workload.name(),
-            // Not rounded, so that the latest event does not appear to be in the future.
+            // The time is not rounded, because rounding down could make the latest event appear to be in the future.
             "time": now.as_micros() as f64 / 1e6,
             "pace": self.pace,
             "traffic": self.request_rate,
@@ -270,7 +277,7 @@ impl State {
 }
 
 impl Changes {
-    /// Adds these changes to a summary of the state, and returns the result as the payload of a server-sent event.
+    /// Returns the payload of a server-sent event: the result of `State::summary`, extended with these changes.
     pub fn into_event(self, mut summary: Json) -> Json {
         summary["messages"] = self.messages.into();
         summary["ended"] = self.message_outcomes.into();

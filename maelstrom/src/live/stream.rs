@@ -1,4 +1,5 @@
-//! The stream of server-sent events. Each event is serialized once, and can be read by any number of pages.
+//! The stream of server-sent events that updates the browser pages of a live run. Each event is serialized once, and
+//! all pages share the result.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -8,11 +9,12 @@ use std::time::{Duration, Instant};
 use super::updates::now;
 use crate::http::{Bytes, Events};
 
-/// The number of events that are buffered, which covers 30 seconds. A page that falls further behind misses events.
+/// The maximum number of buffered events, which is enough for 30 seconds. A page that falls more than 30 seconds behind
+/// misses events.
 const BUFFERED_EVENTS_MAX: usize = 300;
 
-/// How long events are still produced after the last reader disconnects. This lets another page take over from a closed
-/// page without missing events.
+/// How long the server keeps producing events after the last reader disconnects. A page that opens within this time can
+/// resume where the closed page stopped, without missing events.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
@@ -72,8 +74,8 @@ impl Stream {
         buffer.wakers.drain(..).for_each(Waker::wake);
     }
 
-    /// Returns a reader that starts after the event with the ID `last_id`, or at the next new event if `last_id` is
-    /// `None`.
+    /// Returns a reader that resumes after the event `last_id`. If `last_id` is `None`, the reader receives only future
+    /// events.
     pub fn subscribe(self: &Arc<Stream>, last_id: Option<u64>) -> Reader {
         let mut buffer = self.lock();
         buffer.reader_count += 1;
@@ -88,7 +90,7 @@ impl Stream {
     }
 }
 
-/// Reads the stream for one page.
+/// One browser page's position in the stream.
 pub(super) struct Reader {
     stream: Arc<Stream>,
     next_id: u64,

@@ -1,5 +1,5 @@
-//! Infers each node's state from its replies to clients. The result is a workload-specific summary, which is the first
-//! thing that users look at on the page.
+//! Infers each node's state from its replies to clients. The web page of a live cluster shows the result as a
+//! workload-specific summary, which is the first thing that users look at.
 
 mod jobs;
 mod kv;
@@ -17,11 +17,11 @@ use crate::workload::Settings;
 /// A summary of a node's state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct NodeSummary {
-    /// The page draws each node as a shape that fills up like a gauge. This is the fill level, from 0 to 1. For most
-    /// workloads, this is the fraction of the data that the node has.
+    /// How full the node's gauge is on the page, from 0 to 1. For most workloads, this is the fraction of the cluster's
+    /// data that the node has.
     #[serde(rename = "has")]
     pub fill_fraction: f64,
-    /// The fraction of the data that the node should have received by now, but still lacks.
+    /// The fraction of the cluster's data that is overdue: the node should have received it by now, but has not.
     #[serde(rename = "lacks")]
     pub missing_fraction: f64,
     /// A label of one or two words.
@@ -76,7 +76,8 @@ pub(super) trait Tracker: Send {
         None
     }
 
-    /// Returns the workload's table as of `now`, the elapsed time of the run.
+    /// Returns the workload's current table, or `None` if the workload has no table. `_now` is the time since the start
+    /// of the run.
     fn table(&mut self, _now: Duration) -> Option<Table> {
         None
     }
@@ -97,7 +98,7 @@ pub(super) fn for_workload(workload: &str, settings: &Settings) -> Box<dyn Track
 
 impl Tracker for () {}
 
-/// Formats the time since `at`, such as `0.3 s ago`.
+/// Formats how long ago `at` was, as in `0.3 s ago`.
 fn format_age(now: Duration, at: Duration) -> String {
     format!("{:.1} s ago", now.saturating_sub(at).as_secs_f64())
 }

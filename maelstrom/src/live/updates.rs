@@ -1,5 +1,5 @@
-//! The queue through which a run reports its events to the live server. The run only appends to the queue, so the
-//! overhead of watching a run is small.
+//! The queue through which a run reports its events to the *live server*. This server shows the run on a web page while
+//! the run is in progress. The run only appends to the queue, so the overhead of watching a run is small.
 
 use std::io::{self, BufWriter, Write};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -22,10 +22,10 @@ pub(super) struct Updates {
     pub commands: Vec<ScheduledCommand>,
     /// The states that nodes reported.
     pub states: Vec<NodeState>,
-    /// Warnings and progress messages.
+    /// Warnings, and milestones such as `Running test`.
     pub notes: Vec<String>,
-    /// The elapsed time of the run, and the real time of that report. `None` if the run has not reported its time since
-    /// the queue was drained.
+    /// The run's latest progress report. The pair holds the run's elapsed time, and the real time at which the report
+    /// was made. `None` if there has been no report since the queue was last drained.
     pub clock: Option<(Duration, Instant)>,
 }
 
@@ -105,8 +105,8 @@ impl<W: Write> Write for MessageTee<W> {
         Ok(byte_count)
     }
 
-    /// Flushes the file at most once per `FLUSH_INTERVAL`. The message log calls `flush` after every line so that the
-    /// page shows each line immediately, but the file is allowed to lag behind.
+    /// Flushes the file at most once per `FLUSH_INTERVAL`. The message log flushes after every line, so that the line
+    /// appears on the web page immediately. The file is allowed to lag behind.
     fn flush(&mut self) -> io::Result<()> {
         let now = now();
         if now < self.flushed_at + FLUSH_INTERVAL {

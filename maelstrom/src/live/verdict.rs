@@ -14,8 +14,8 @@ use crate::workload::{AnyWorkload, Settings};
 /// The minimum time between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
-/// The pause after a check lasts at least this many times as long as the check took. This limits the CPU time spent on
-/// checking.
+/// After each check, the thread pauses for at least the check's duration multiplied by this factor. This limits the CPU
+/// time spent on checking.
 const PAUSE_FACTOR: u32 = 20;
 
 /// The verdict for an unfinished history in which no anomaly has been found so far.
@@ -40,8 +40,8 @@ pub(super) fn check_periodically(
                 let start_time: Instant = now();
                 let mut results = check(&history, &**workload, settings, None);
                 let history_end = history.end();
-                // Mark the results as those of an interrupted run, so that missing values do not count as lost. They
-                // may still be in flight.
+                // The run has not ended, so a written value that is missing from the reads may still be in flight. Mark
+                // the run as interrupted, so that the results do not count such a value as lost.
                 results.interrupt(history_end);
                 publish(summary(&results, history_end));
                 next_check_at = now() + CHECK_INTERVAL.max(start_time.elapsed() * PAUSE_FACTOR);
@@ -58,8 +58,8 @@ fn summary(results: &Results, history_end: Duration) -> Json {
         .map(|explanation| explanation.headline() + "\n");
     let explanation = results.reasons_so_far().filter(|_| is_invalid);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
-    // If the checker gave up on this history, it will also give up on every longer one. For example, it gives up if an
-    // element was appended to a list twice.
+    // The checker reports an error if it cannot analyze the history, for example because the same element was appended
+    // to a list twice. More operations cannot fix such an error, so the verdict is then "unknown".
     let analysis = results.workload().to_edn();
     let checker_error = analysis.get("error").and_then(Value::as_str);
     let explanation = explanation.or(checker_error.map(str::to_owned));

@@ -1,8 +1,8 @@
-//! Matches programs to challenges.
+//! Chooses which of the user's programs to test for each challenge.
 //!
-//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A *node* is a file that is
-//! known to be a node program. An *unconfirmed* file may be a node program, but Eddy does not run it until the user
-//! confirms that.
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A *candidate* is a file that
+//! Eddy found while searching for programs. A *node* is a candidate that is known to be a node program. An
+//! *unconfirmed* candidate may be a node program, but Eddy does not run it without the user's confirmation.
 
 use std::cmp::Reverse;
 
@@ -21,6 +21,7 @@ pub(super) struct Challenge {
 
 impl Challenge {
     pub fn for_suite(suite: &Suite) -> Challenge {
+        // The first lookup key is the challenge's name, such as `3d`.
         let mut key_chars = list::lookup_keys(suite)[0].chars();
         let number = key_chars.next().and_then(|digit| digit.to_digit(10));
         Challenge {
@@ -33,11 +34,11 @@ impl Challenge {
 /// How well an executable matches a challenge. The variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum MatchQuality {
-    /// The executable's path names this part of the challenge.
+    /// The executable's path mentions this part of the challenge, as `kafka-5b` does for 5b.
     Part,
-    /// The executable's path names the challenge but no part.
+    /// The executable's path mentions the challenge but no part, as `kafka` does.
     Challenge,
-    /// The executable's path names a later part. A solution to a later part usually solves the earlier parts too.
+    /// The executable's path mentions a later part. A solution to a later part usually solves the earlier parts too.
     LaterPart(char),
     /// Eddy probed the executable by sending it the challenge's requests, and the executable answered them.
     PassedProbe,
@@ -72,7 +73,8 @@ impl Programs {
             .filter(move |candidate| candidate.kind == kind)
     }
 
-    /// Returns the files in the repository that may be nodes, except for those that `scorecard.toml` uses.
+    /// Returns the unconfirmed files in the user's repository. Files that the configuration file `scorecard.toml`
+    /// already lists are omitted.
     pub(super) fn unconfirmed_files(&self) -> impl Iterator<Item = &Candidate> {
         self.candidates_of_kind(Kind::Unconfirmed)
             .filter(|file| !file.is_external && !self.is_configured(file))
@@ -99,6 +101,7 @@ impl Programs {
         }
         let mut distinct_nodes: Vec<&Candidate> = Vec::new();
         for node in &best_matches {
+            // A file in the repository root shadows a file with the same stem in a subdirectory.
             let is_shadowed = best_matches
                 .iter()
                 .any(|other| other.name.shadows(&node.name));
@@ -110,10 +113,12 @@ impl Programs {
         distinct_nodes
     }
 
-    /// Returns the node for the closest earlier part of the challenge, as an alternative to a node whose path names no
-    /// part. For example, if only `kafka` and `kafka-5b` exist, then `kafka` may have been written for 5a, so either
-    /// program may be the solution to 5c. Returns `None` if a path names part `a`. If `kafka-5a` also exists, for
-    /// example, then `kafka` is assumed to be the final solution.
+    /// Returns the node that was written for the closest earlier part of the challenge. The caller offers it as an
+    /// alternative to a node whose path mentions no part.
+    ///
+    /// For example, suppose that only `kafka` and `kafka-5b` exist. `kafka` may be the solution to 5a or the final
+    /// solution, so either program may be the best choice for 5c. If `kafka-5a` exists too, `kafka` is assumed to be
+    /// the final solution. This method therefore returns `None` if there is a node for part `a`.
     fn earlier_part_node(&self, challenge: Challenge) -> Option<&Candidate> {
         let earlier_parts = || {
             self.candidates_of_kind(Kind::Node)
@@ -134,8 +139,8 @@ impl Programs {
     }
 
     /// Returns the unconfirmed files that may be the program for a challenge, most likely first. If the challenge
-    /// already has a node, a file is included only if it matches at least as well as that node and its contents mention
-    /// the challenge's requests.
+    /// already has a node, a file must meet two extra conditions. It must match the challenge at least as well as that
+    /// node, and its contents must mention the challenge's request types.
     pub(super) fn possible_nodes(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::for_suite(suite);
         let match_quality = |candidate: &Candidate| self.match_quality(candidate, challenge);

@@ -1,7 +1,7 @@
 //! Decides whether a file is clearly a Maelstrom node program (a *node*), without running it.
 //!
-//! Running the wrong file can destroy data, whereas a prompt costs the user only a few seconds. Any doubtful file is
-//! therefore classified as [`Kind::Unconfirmed`].
+//! Running the wrong file can destroy data, whereas asking the user for confirmation takes only a few seconds. Any
+//! doubtful file is therefore classified as [`Kind::Unconfirmed`].
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -20,14 +20,15 @@ const IGNORED_EXTENSIONS: [&str; 21] = [
     "o", "a", "rlib", "so", "dylib", "dll", "class",
 ];
 
-/// Extensions of scripts, which may lack their `#!` line.
+/// Extensions that identify a file as a script even if it has no `#!` line.
 const SCRIPT_EXTENSIONS: [&str; 4] = ["py", "js", "rb", "sh"];
 
 /// The first bytes of ELF, Mach-O and Windows programs.
 const MAGIC_NUMBERS: [&[u8]; 4] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ"];
 
-/// Strings that identify a binary built with Maelstrom's Go library, the `maelstrom-node` crate, the Glomers runtime,
-/// or one of Eddy's starter templates.
+/// A binary contains one of these strings if it was built with a known node library. The known libraries are
+/// Maelstrom's Go library, the `maelstrom-node` crate, the Glomers runtime, and the starter templates of Eddy (this
+/// test harness).
 const LIBRARY_MARKERS: [&str; 3] = [
     "github.com/jepsen-io/maelstrom/demo/go",
     "/maelstrom-node-0.",
@@ -37,14 +38,14 @@ const LIBRARY_MARKERS: [&str; 3] = [
 /// The environment variable that the Glomers runtime and Eddy's starter templates read.
 const STATE_VARIABLE: &str = "EDDY_STATE";
 
-/// Strings from the Maelstrom protocol. The list includes reply types, so that a node's file matches even if
-/// `in_reply_to` appears only in a module that it imports.
+/// Strings from the Maelstrom protocol. A node's main file may not contain `in_reply_to`, because an imported module
+/// may set that field. The list therefore also includes reply types.
 #[rustfmt::skip]
 const PROTOCOL_STRINGS: [&str; 8] = [
     "in_reply_to", "init_ok", "echo_ok", "generate_ok", "broadcast_ok", "add_ok", "send_ok", "txn_ok",
 ];
 
-/// For each of challenges 1 to 6, a word that occurs in its requests.
+/// One typical word from the requests of each Fly.io challenge, in order from challenge 1 to challenge 6.
 const REQUEST_WORDS: [&str; 6] = ["echo", "generate", "broadcast", "delta", "offsets", "txn"];
 
 /// Command-line options of a test harness.
@@ -53,8 +54,8 @@ const HARNESS_OPTIONS: [&str; 3] = ["--bin", "--node-count", "--time-limit"];
 /// Directories that usually contain maintenance scripts.
 const SCRIPT_DIRECTORIES: [&str; 6] = ["script", "scripts", "tools", "utils", "ci", "hack"];
 
-/// Strings that suggest that a script starts other programs or removes directories. Such a script is probably a test
-/// driver, even if it contains protocol strings.
+/// If a script contains one of these strings, it probably starts other programs or removes directories. Such a script
+/// is more likely a test driver than a node, even if it contains protocol strings.
 #[rustfmt::skip]
 const SIDE_EFFECT_MARKERS: [&str; 7] = [
     "subprocess", "os.system", "child_process", "popen", "Open3", "rmtree", "rm -r",
@@ -63,7 +64,7 @@ const SIDE_EFFECT_MARKERS: [&str; 7] = [
 /// The classification of a file, which determines whether Eddy may run it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// The file is clearly a node, or the user confirmed it. Eddy never runs any other kind of file.
+    /// The file is clearly a node, or the user has confirmed that it is one. Eddy runs only this kind of file.
     Node,
     /// The file may be a node.
     Unconfirmed,
@@ -81,8 +82,11 @@ enum Format {
     Script,
 }
 
-/// Returns the candidate for a file, or `None` if the file is not a program or cannot be read. The challenge that the
-/// program solves is inferred from `naming_path`, a relative path that may differ from the file's actual location.
+/// Classifies a file and returns it as a `Candidate` (a possible node). Returns `None` if the file is not a program or
+/// cannot be read.
+///
+/// `naming_path` is used only to infer which challenge the program solves. It is a relative path, and it may differ
+/// from the file's actual location.
 pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
     let name = Name::from_path(naming_path);
     let format = detect_format(file, &name)?;
@@ -131,7 +135,7 @@ fn detect_format(file: &Path, name: &Name) -> Option<Format> {
         .next()
         .and_then(|line| line.strip_prefix("#!"))
     else {
-        // A file without a `#!` line is run by a shell, regardless of the language it is written in.
+        // A file without a `#!` line is run by a shell, whatever language the file is written in.
         let is_script = extension.is_none_or(|extension| SCRIPT_EXTENSIONS.contains(&&*extension));
         return (is_script && name.confidence() > Confidence::Weak).then_some(Format::Shell);
     };
@@ -161,8 +165,8 @@ impl Contents {
         }
     }
 
-    /// Returns the numbers of the challenges whose entry in `REQUEST_WORDS` occurs in the file. The list is empty if
-    /// the file has no protocol strings.
+    /// Returns the numbers of the challenges that the file mentions. A file mentions a challenge if it contains that
+    /// challenge's word from `REQUEST_WORDS`. The list is empty if the file contains no protocol strings.
     fn mentioned_challenges(&self) -> Vec<u8> {
         if !self.contains_any(&PROTOCOL_STRINGS) {
             return Vec::new();
@@ -194,8 +198,8 @@ impl Contents {
                 line.split([' ', '\t', '='])
                     .any(|word| word == "test" || HARNESS_OPTIONS.contains(&word))
             }),
-            // Many nodes have a comment with the command that tests them. A script with harness options is therefore a
-            // tool only if it has no protocol strings.
+            // Harness options alone do not make a script a tool, because many nodes quote their test command in a
+            // comment. The script must also lack protocol strings.
             Format::Script => {
                 self.contains_any(&HARNESS_OPTIONS) && !self.contains_any(&PROTOCOL_STRINGS)
             }
@@ -205,9 +209,9 @@ impl Contents {
             || name.is_in_directory(&["test", "tests"])
     }
 
-    /// Returns whether the file's name identifies it as a node. A name such as `kafka` is enough only if the file also
-    /// contains protocol strings. Such a name is never enough for a shell script, because a shell script is more likely
-    /// to send requests than to serve them.
+    /// Returns whether the file's name identifies it as a node. An ambiguous name such as `kafka` counts only if the
+    /// file also contains protocol strings. An ambiguous name never counts for a shell script, because a shell script
+    /// is more likely to send requests than to serve them.
     fn has_node_name(&self, name: &Name) -> bool {
         if name.is_in_directory(&SCRIPT_DIRECTORIES) {
             return false;

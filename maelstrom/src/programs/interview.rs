@@ -1,8 +1,9 @@
-//! Prompts the user to resolve ambiguous program choices, and saves the answers in `scorecard.toml`.
+//! Asks the user which program to test for a challenge when the choice is unclear, and saves the answers in
+//! `scorecard.toml`.
 //!
 //! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A *node* is a file that is
-//! known to be a node program. An *unconfirmed* file may be a node program, but Eddy does not run it until the user
-//! confirms that.
+//! known to be a node program. An *unconfirmed* file might be a node program. Eddy runs such a file only after the user
+//! has confirmed that it is a node.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -29,7 +30,7 @@ pub(crate) struct Terminal<'a> {
 }
 
 impl Terminal<'_> {
-    /// Returns a terminal on stdin and stderr, or `None` if either is redirected.
+    /// Returns a terminal that reads from stdin and writes to stderr, or `None` if either stream is redirected.
     pub fn if_interactive() -> Option<Terminal<'static>> {
         (io::stdin().is_terminal() && io::stderr().is_terminal()).then(|| Terminal {
             input: Box::new(io::stdin().lock()),
@@ -37,8 +38,7 @@ impl Terminal<'_> {
         })
     }
 
-    /// Lists files under a heading, and returns the files that the user picks by number. The user may pick up to
-    /// `max_count` files.
+    /// Prints a heading and a numbered list of files. Returns the files that the user picks, up to `max_count`.
     fn pick_files<'c>(
         &mut self,
         heading: &str,
@@ -86,8 +86,8 @@ impl Terminal<'_> {
 }
 
 impl Programs {
-    /// Asks the user which unconfirmed files are nodes, and which program to use if several match. If there were any
-    /// questions, saves the answers in `scorecard.toml`, so that the user is asked only once.
+    /// Asks the user which unconfirmed files are nodes. Then, for each challenge that has several matching nodes, asks
+    /// which node to use. Saves any answers in `scorecard.toml`, so that the user is asked only once.
     ///
     /// # Errors
     ///
@@ -117,6 +117,8 @@ impl Programs {
             }
         }
         if !confirmed_paths.is_empty() {
+            // The path of a confirmed file might not mention a challenge. Run such files to find out which challenges
+            // they solve.
             self.probe_unnamed_nodes();
         }
         let text = self.choose_programs(suites, &confirmed_paths, &mut terminal)?;
@@ -133,8 +135,8 @@ impl Programs {
         .context("the terminal")
     }
 
-    /// Returns the unconfirmed files to ask the user about. If there is neither a node nor a likely candidate for any
-    /// challenge, returns all unconfirmed files.
+    /// Returns the unconfirmed files to ask the user about. Normally, these are the files that are likely to solve one
+    /// of the challenges. If there are no such files and no node matches any challenge, returns all unconfirmed files.
     fn files_to_confirm(&self, suites: &[Suite]) -> Vec<&Candidate> {
         let mut files_to_confirm: Vec<&Candidate> = suites
             .iter()
@@ -152,9 +154,11 @@ impl Programs {
         files_to_confirm
     }
 
-    /// Prompts the user for each selected challenge that has several matching nodes, and returns the contents of
-    /// `scorecard.toml`. The contents have an entry for each answer. They also have an entry for each challenge,
-    /// selected or not, whose only match is in `confirmed_paths`, the files that the user has just confirmed.
+    /// Chooses a node for each challenge that needs an entry in `scorecard.toml`, and returns the text of that file.
+    ///
+    /// A challenge needs an entry in two cases. If a challenge in `selected_suites` has several matching nodes, the
+    /// user is asked to pick one. If any challenge has a single match and the user has just confirmed that file, the
+    /// file is chosen without a question. `confirmed_paths` lists the newly confirmed files.
     fn choose_programs(
         &mut self,
         selected_suites: &[Suite],

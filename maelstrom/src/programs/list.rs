@@ -1,6 +1,6 @@
 //! Reads and formats `scorecard.toml`, in which a user specifies the command for each challenge.
 //!
-//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it.
+//! In this module, a `Suite` represents one of Fly.io's challenges, such as 3b.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,8 +17,8 @@ use crate::suite::Suite;
 /// The name of the file that maps challenges to programs.
 pub(super) const FILE_NAME: &str = "scorecard.toml";
 
-/// Returns the keys of `scorecard.toml` that apply to a challenge, most specific first, such as `3d`, `3` and
-/// `broadcast`.
+/// Returns the keys under which `scorecard.toml` may list a challenge, from most to least specific. For example, the
+/// keys for challenge 3d are `3d`, `3` and `broadcast`.
 pub(super) fn lookup_keys(suite: &Suite) -> [&str; 3] {
     let challenge = suite.challenge.as_deref().unwrap_or_default();
     [
@@ -37,7 +37,7 @@ pub(super) fn format_entry(suite: &Suite, path: &str) -> String {
     format!("{} = {}", lookup_keys(suite)[0], toml::Value::from(command))
 }
 
-/// Reads the file into a map from key to program.
+/// Reads a `scorecard.toml` file, and returns the program for each key.
 ///
 /// # Errors
 ///
@@ -60,7 +60,8 @@ pub(super) fn read(file: &Path) -> Result<BTreeMap<String, Program>> {
     commands.into_iter().map(parse_entry).collect()
 }
 
-/// Splits a command into words, and looks up its program in `directory` and then on the `PATH`.
+/// Splits a command into a program and its arguments. Looks for the program first in `directory`, and then on the
+/// `PATH`.
 fn resolve_command(command: &str, directory: &Path) -> Result<Program> {
     let words: Vec<String> = shlex::split(command)
         .unwrap_or_default()
@@ -76,6 +77,7 @@ fn resolve_command(command: &str, directory: &Path) -> Result<Program> {
         .then(|| on_path(Path::new(program)))
         .flatten();
     let path = installed_path.unwrap_or(local_path);
+    // This fails if the program cannot be run.
     Command::new(&path, Vec::new())?;
     Ok(Program {
         path,
@@ -98,11 +100,11 @@ impl Program {
             .is_ok_and(|file| paths.any(|path| path.canonicalize().is_ok_and(|path| path == file)))
     }
 
-    /// Returns the executable and the arguments that run this command from `node_directory`, the directory in which the
-    /// test harness starts nodes. `node_directory` is `None` if that directory is unknown.
+    /// Returns the executable and the arguments that the test harness should use to start this program.
+    /// `node_directory` is the directory in which the harness starts nodes, or `None` if that directory is unknown.
     ///
-    /// If necessary, the command is wrapped in a shell script that changes the directory first. The wrapper works with
-    /// every harness, and in the commands that are printed to replay a run.
+    /// If the program needs a different working directory, the result is a shell command that runs `cd` first. Such a
+    /// command works with every harness, and also as part of the replay commands that Eddy prints.
     pub(crate) fn command_line_from(
         &self,
         node_directory: Option<&Path>,
@@ -129,7 +131,7 @@ impl Program {
     }
 }
 
-/// Expands a leading `~` to the home directory, as a shell does for `~/go/bin/maelstrom-echo`.
+/// Replaces a leading `~/` with the path of the home directory, as a shell does.
 pub(crate) fn expand_home(word: String) -> String {
     match (word.strip_prefix("~/"), std::env::home_dir()) {
         (Some(rest), Some(home)) => home.join(rest).display().to_string(),

@@ -1,11 +1,11 @@
-//! Finds a user's program for each challenge.
+//! Finds the user's program for each of Fly.io's challenges, such as 3b. A challenge is represented by the `Suite` that
+//! tests it. A *node* is a program that speaks Maelstrom's protocol.
 //!
-//! An entry in `scorecard.toml` has the highest priority. Next come nodes (node programs) whose paths name the
-//! challenge. Last come nodes that pass a probe, in which Eddy starts the node and sends it the challenge's requests.
-//! Eddy never runs a file without the user's consent unless the file is [clearly a node](inspect). If several programs
-//! match equally well, Eddy does not choose among them.
+//! Eddy first looks for an entry in `scorecard.toml`. Next, it looks for a node whose path mentions the challenge.
+//! Finally, it *probes* the remaining nodes: it starts each node, sends it the challenge's requests, and checks the
+//! replies. If several programs match equally well, Eddy does not choose among them.
 //!
-//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it.
+//! If a file is not [clearly a node](inspect), Eddy runs it only with the user's consent.
 
 mod choice;
 mod inspect;
@@ -61,8 +61,8 @@ impl From<&Candidate> for Program {
 pub(crate) struct Selection {
     /// The program for each challenge, in the order of the challenges.
     pub programs: Vec<Option<Program>>,
-    /// Notes for the user, possibly empty. They explain why executables were not used, and suggest `scorecard.toml`
-    /// entries for ambiguous choices.
+    /// Notes for the user. The string may be empty. The notes explain why some executables were not used, and suggest
+    /// `scorecard.toml` entries for challenges that have several matching programs.
     pub notes: String,
 }
 
@@ -74,7 +74,8 @@ pub(crate) struct Programs {
     /// The entries of `scorecard.toml`, by key.
     configured_programs: BTreeMap<String, Program>,
     candidates: Vec<Candidate>,
-    /// For each probed node, the numbers of the challenges that it implements, or the reason why it cannot run.
+    /// The result of probing each node. A result lists the challenges that the node implements (numbered 1 to 6), or
+    /// says why the node cannot run.
     probe_results: BTreeMap<PathBuf, Result<Vec<u8>>>,
     /// How long a probed node may take to answer `init`, or `None` for the default.
     init_timeout: Option<Duration>,
@@ -82,12 +83,12 @@ pub(crate) struct Programs {
 
 impl Programs {
     /// Searches a directory for programs, and reads the configuration from `config_path`. If `config_path` is `None`,
-    /// reads the directory's `scorecard.toml` if there is one. `init_timeout` is the time that a probed node has to
-    /// answer `init`.
+    /// the default is `scorecard.toml` in `directory`, and that file need not exist. `init_timeout` limits how long a
+    /// probed node may take to answer `init`.
     ///
     /// # Errors
     ///
-    /// Returns an error if the directory does not exist, or if the configuration is invalid or names a program that
+    /// Returns an error if the directory does not exist, if the configuration is invalid, or if a configured program
     /// cannot run.
     pub fn open(
         directory: &Path,
@@ -119,8 +120,8 @@ impl Programs {
         })
     }
 
-    /// Chooses the program for each challenge. If there is a terminal and no `scorecard.toml`, prompts the user about
-    /// ambiguous choices and saves the answers.
+    /// Chooses the program for each challenge. If `terminal` is given and `scorecard.toml` does not exist, asks the
+    /// user to settle any ambiguous choices, and saves the answers in that file.
     ///
     /// # Errors
     ///
@@ -162,7 +163,7 @@ impl Programs {
             .filter(|suite| self.configured_program(suite).is_none())
     }
 
-    /// Returns whether `scorecard.toml` uses a candidate, either as a program or as an argument.
+    /// Returns whether a candidate file appears in `scorecard.toml`, either as a program or as an argument.
     fn is_configured(&self, candidate: &Candidate) -> bool {
         self.configured_programs
             .values()
@@ -180,7 +181,7 @@ impl Programs {
         }
     }
 
-    /// Probes each node whose path names no challenge, to find out which challenges it implements.
+    /// Probes each node whose path does not mention a challenge, to find out which challenges the node implements.
     fn probe_unnamed_nodes(&mut self) {
         for node in &self.candidates {
             let is_unnamed = node.kind == Kind::Node && node.purpose == Purpose::Unknown;
@@ -194,7 +195,7 @@ impl Programs {
         }
     }
 
-    /// Returns an error if a challenge has no node only because its file, such as `maelstrom-echo`, lacks execute
+    /// Returns an error if a challenge has no node, but a file such as `maelstrom-echo` would match if it had execute
     /// permission.
     fn check_permissions(&self, suites: &[Suite]) -> Result<()> {
         let non_executable_file = self

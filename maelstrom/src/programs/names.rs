@@ -1,11 +1,12 @@
-//! Infers which challenge a program solves, given a path such as `bin/broadcast-d`, `3a_broadcast.clj` or `ch5b/main`.
+//! Infers from a program's path which challenge the program solves. Typical paths are `bin/broadcast-d`,
+//! `3a_broadcast.clj` and `ch5b/main`.
 //!
 //! Fly.io's challenges are numbered 1 to 6. Challenges 3, 5 and 6 have several parts, which are identified by letters,
 //! as in 3a.
 
 use std::path::Path;
 
-/// The words that identify each challenge, by challenge number.
+/// Each challenge number, with the words that can stand for that challenge's workload.
 #[rustfmt::skip]
 const WORKLOAD_WORDS: [(u8, &[&str]); 6] = [
     (1, &["echo"]),
@@ -16,11 +17,13 @@ const WORKLOAD_WORDS: [(u8, &[&str]); 6] = [
     (6, &["txn", "txns", "txs", "transaction", "transactions"]),
 ];
 
-/// The names of Maelstrom's other workloads, without separators. These names could be mistaken for challenges, because
-/// they contain words from [`WORKLOAD_WORDS`] or appear next to a challenge number.
+/// Names of Maelstrom workloads and tutorials that are not among Fly.io's challenges, written without `-` or `_`.
+/// Without this list, such programs could be mistaken for challenge solutions. For example, `pn-counter` contains a
+/// word from [`WORKLOAD_WORDS`], and `06/raft` contains a challenge number.
 const OTHER_WORKLOADS: [&str; 6] = ["pncount", "gset", "linkv", "listappend", "datomic", "raft"];
 
-/// Words from Fly.io's challenge titles, as tuples of challenge number, word and part letter. The first match wins.
+/// Words from Fly.io's challenge titles that identify a part. Each tuple holds the challenge number, the word and the
+/// part letter. If a name contains several of these words, the earliest entry in this table wins.
 const TITLE_WORDS: [(u8, &str, char); 10] = [
     (3, "single", 'a'),
     (3, "efficient", 'd'),
@@ -34,21 +37,21 @@ const TITLE_WORDS: [(u8, &str, char); 10] = [
     (6, "committed", 'c'),
 ];
 
-/// Words that may occur in a program name but do not identify a challenge: the remaining words from Fly.io's titles and
-/// Maelstrom's workload names, and suffixes for versions and languages.
+/// Words that are common in the name of a solution, but do not identify a challenge. Most come from Fly.io's titles and
+/// Maelstrom's workload names. The others are suffixes for a version or a programming language.
 #[rustfmt::skip]
 const FILLER_WORDS: &[&str] = &[
     "id", "ids", "generation", "generator", "g", "grow", "only", "growonly", "multinode", "singlenode", "tolerant",
     "style", "log", "totally", "available", "read", "rw", "register", "gossip", "part", "p", "i", "ii", "v", "rs", "go",
 ];
 
-/// Words that name the whole series of challenges.
+/// Words that refer to the whole series of challenges.
 const SERIES_NAMES: [&str; 2] = ["maelstrom", "glomers"];
 
 /// Words that precede a challenge number.
 const NUMBER_PREFIXES: [&str; 4] = ["challenge", "chall", "chal", "ch"];
 
-/// Generic program names. If a program has such a name, its directory name identifies the challenge.
+/// Generic program names. For a program with such a name, only its directory can identify the challenge.
 #[rustfmt::skip]
 const GENERIC_NAMES: [&str; 8] = ["main", "node", "solution", "server", "app", "index", "bin", "out"];
 
@@ -59,7 +62,7 @@ const BUILD_DIRECTORIES: [&str; 9] = ["target", "debug", "release", "bin", "buil
 /// The purpose of a program, as inferred from its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// The program solves a challenge, or only one part of it.
+    /// The program solves challenge `number`. `part` is `None` if the path does not specify a part.
     Challenge { number: u8, part: Option<char> },
     /// The program is for a workload that is not one of Fly.io's challenges.
     OtherWorkload,
@@ -67,14 +70,16 @@ pub(super) enum Purpose {
     Unknown,
 }
 
-/// How strongly a path suggests that its file is a node program that solves a challenge.
+/// How strongly a path suggests that the file is a solution to a challenge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Confidence {
-    /// The name contains words unrelated to any challenge: `03-cleanup.sh`, `kafka-admin`, `3a-broadcast/deploy`.
+    /// The name contains words that are unrelated to any challenge. Examples are `03-cleanup.sh`, `kafka-admin` and
+    /// `3a-broadcast/deploy`.
     Weak,
-    /// The name matches a challenge, but could also belong to an unrelated program: `echo`, `kafka2`, `3a/main`.
+    /// The name matches a challenge, but could also belong to an unrelated program. Examples are `echo`, `kafka2` and
+    /// `3a/main`.
     Plausible,
-    /// The name can only refer to a challenge solution: `maelstrom-echo`, `3a-broadcast`, `ch3a`.
+    /// The name can only refer to a solution. Examples are `maelstrom-echo`, `3a-broadcast` and `ch3a`.
     Certain,
 }
 
@@ -82,8 +87,8 @@ pub(super) enum Confidence {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Words(Vec<String>);
 
-/// A relative path with build directories removed. Two builds of the same program, such as `target/debug/echo` and
-/// `target/release/echo`, therefore have the same `Name`.
+/// The name of a program. It consists of the program's relative path, without any build directories. Two builds of the
+/// same program, such as `target/debug/echo` and `target/release/echo`, therefore have the same name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Name {
     /// The file stem, followed by the parent directories, innermost first. Never empty.
@@ -116,7 +121,7 @@ impl Name {
         }
     }
 
-    /// Returns whether the file's stem or extension contains one of these words.
+    /// Returns whether the file stem or the extension contains any of `words`.
     pub fn has_word(&self, words: &[&str]) -> bool {
         self.components[0].contains_any(words)
             || self
@@ -130,23 +135,24 @@ impl Name {
         self.components[0].0 == [word]
     }
 
-    /// Returns whether any of the file's parent directories has one of these names.
+    /// Returns whether the name of any parent directory is in `directories`.
     pub fn is_in_directory(&self, directories: &[&str]) -> bool {
         self.components[1..]
             .iter()
             .any(|directory| directory.0.len() == 1 && directory.contains_any(directories))
     }
 
-    /// Returns whether this file is in the repository root, and `other` is a file with the same name in a subdirectory,
-    /// such as `old/maelstrom-echo`.
+    /// Returns whether this file takes precedence over `other`. A file in the repository root takes precedence over a
+    /// file with the same stem in a subdirectory. For example, `maelstrom-echo` shadows `old/maelstrom-echo`.
     pub fn shadows(&self, other: &Name) -> bool {
         self.components.len() == 1
             && other.components.len() > 1
             && self.components[0] == other.components[0]
     }
 
-    /// Returns the challenge that the path names. A workload name takes precedence over a number. A path that names two
-    /// workloads, such as `kafka/target/debug/echo`, has an unknown purpose.
+    /// Infers what the program is for. If the path contains both a workload name and a challenge number, the workload
+    /// name decides. The purpose is unknown if the path contains the workloads of two challenges, as
+    /// `kafka/target/debug/echo` does.
     pub fn purpose(&self) -> Purpose {
         let innermost_workload = self
             .components
@@ -168,6 +174,7 @@ impl Name {
         })
     }
 
+    /// Returns the part of challenge `number` that the path specifies, if any.
     fn part(&self, number: u8) -> Option<char> {
         // Ignore directories above the challenge's directory. In `c/broadcast/main`, for example, `c` means the C
         // language, not part `c`.
@@ -198,7 +205,7 @@ impl Name {
 }
 
 impl Words {
-    /// Splits a name into words and numbers: `ch3aFaultTolerant` gives `ch 3 a fault tolerant`.
+    /// Splits a name into words and numbers. For example, `ch3aFaultTolerant` becomes `ch 3 a fault tolerant`.
     fn split(name: &str) -> Words {
         let mut spaced_name = String::new();
         let mut previous = ' ';
@@ -223,7 +230,7 @@ impl Words {
         self.0.iter().any(|word| words.contains(&&**word))
     }
 
-    /// Returns whether every word can occur in the name of a challenge.
+    /// Returns whether all words are typical of a solution's name.
     fn has_only_known_words(&self) -> bool {
         self.0.iter().all(|word| {
             challenge_for_word(word).is_some()
@@ -258,7 +265,8 @@ impl Words {
         self.workload().is_some() || self.challenge_number().is_some()
     }
 
-    /// Returns the number of the challenge whose workload the words name, such as 5 for `kafka`.
+    /// Looks for a word that stands for a workload, and returns that workload's challenge number, such as 5 for
+    /// `kafka`.
     fn workload(&self) -> Option<u8> {
         self.0.iter().find_map(|word| challenge_for_word(word))
     }
@@ -270,8 +278,8 @@ impl Words {
         })
     }
 
-    /// Returns the challenge number in a name such as `3a-gossip`, `04` or `challenge_5`. Returns `None` for a name
-    /// such as `03-cleanup` or `v2`.
+    /// Returns the challenge number if the name contains it as digits, as `3a-gossip`, `04` and `challenge_5` do.
+    /// Returns `None` if the digits probably mean something else, as in `03-cleanup` or `v2`.
     fn challenge_number(&self) -> Option<u8> {
         self.number_with_part().or_else(|| {
             let is_prefix = |word: &str| {
@@ -290,11 +298,13 @@ impl Words {
         })
     }
 
-    /// Returns the part of challenge `number` that the words identify, either by its letter or by its title.
+    /// Returns the part of challenge `number` that the words specify. They can contain either the part letter or a word
+    /// from the part's title.
     fn part(&self, number: u8) -> Option<char> {
         let words = &self.0;
         let letter = words.iter().enumerate().find_map(|(index, word)| {
-            // A letter before the number is not a part. In `c3-broadcast`, `c` abbreviates "challenge".
+            // A letter directly before the challenge number is not a part letter. In `c3-broadcast`, for example, `c`
+            // stands for "challenge".
             let is_prefix = words
                 .get(index + 1)
                 .is_some_and(|next| next.parse() == Ok(number));
@@ -304,7 +314,7 @@ impl Words {
             let &(_, _, part) = TITLE_WORDS.iter().find(|(title_number, title, _)| {
                 *title_number == number && words.iter().any(|word| word.starts_with(title))
             })?;
-            // Parts 3d and 3e are titled "Efficient Broadcast, Part I" and "Part II".
+            // The titles of 3d and 3e differ only in their endings: "Efficient Broadcast, Part I" and "Part II".
             let is_second_part = words.last().is_some_and(|last| last == "2" || last == "ii");
             Some(if part == 'd' && is_second_part {
                 'e'

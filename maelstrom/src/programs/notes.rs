@@ -1,7 +1,9 @@
 //! Formats the notes that `eddy scorecard` prints after it has chosen a program for each challenge. The notes explain
-//! why executables were not used, and how to resolve ambiguous choices.
+//! why the other files were not used, and how the user can choose if several programs fit a challenge.
 //!
-//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it.
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A suite is *unconfigured* if
+//! `scorecard.toml` has no entry for it. A *candidate* is a file that was considered as a program. A candidate is
+//! *unconfirmed* if it may be a node program, but Eddy is not sure.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -14,7 +16,8 @@ use super::{Program, Programs, list};
 use crate::suite::Suite;
 
 impl Programs {
-    /// Returns the notes for a selection. `programs[i]` is the program chosen for `suites[i]`.
+    /// Returns the notes about the chosen programs. `programs[i]` is the program that was chosen for `suites[i]`, if
+    /// any.
     pub(super) fn format_notes(&self, suites: &[Suite], programs: &[Option<Program>]) -> String {
         let is_used = |candidate: &Candidate| {
             self.is_configured(candidate)
@@ -82,6 +85,8 @@ impl Programs {
         let reason = match candidate.kind {
             Kind::Tool => "a build or test script",
             Kind::NotExecutable => "not executable; try chmod +x",
+            // An external file is in Go's `bin` directory, and may come from another repository. Mention it only if it
+            // could be the program for an unconfigured suite.
             Kind::Unconfirmed if candidate.is_external => {
                 self.unconfigured_suites(suites)
                     .find(|suite| is_among(self.possible_nodes(suite)))?;
@@ -109,8 +114,8 @@ impl Programs {
         Some(reason.to_owned())
     }
 
-    /// Suggests a `scorecard.toml` entry for a challenge. The entry names the most likely program, and lists the
-    /// alternatives in a comment. Returns `None` if the choice is unambiguous.
+    /// Suggests a `scorecard.toml` entry for a challenge. The entry names the most likely program, and ends with a
+    /// comment that lists the alternatives. Returns `None` if the choice is unambiguous.
     fn suggested_entry(&self, suite: &Suite) -> Option<String> {
         let (best_matches, possible_nodes) = (self.best_matches(suite), self.possible_nodes(suite));
         if best_matches.len() <= 1 && possible_nodes.is_empty() {
@@ -118,9 +123,10 @@ impl Programs {
         }
         let options = [best_matches, possible_nodes].concat();
         let (best_option, alternatives) = options.split_first()?;
-        // Users may save these lines without reading them. An entry for a file that is not clearly a node is therefore
-        // commented out in two cases: the file's contents mention no challenge, or an alternative's contents also
-        // mention one.
+        // Users may save these lines without reading them, so a doubtful entry is commented out. The entry for a
+        // confirmed node or an external file is never doubtful. For any other file, the evidence is whether the file
+        // mentions the requests of a challenge. The entry is doubtful if its file lacks this evidence, or if an
+        // alternative has such evidence too.
         let has_alternative = alternatives
             .iter()
             .any(|other| !other.mentioned_challenges.is_empty());

@@ -1,4 +1,5 @@
-//! Detects which challenges a node implements by sending it the first requests of each challenge.
+//! Detects which of Fly.io's challenges a program implements. For each challenge, a *probe* sends the program a few
+//! typical requests and checks the replies.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
@@ -16,13 +17,13 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// The default time that a program has to start and answer `init`. Test runs use the same timeout.
+/// The default time limit for a program to start and answer `init`. Regular test runs have the same limit.
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a program may take to reply to a request. In practice, only a program that ignores the request times out.
+/// The time limit for a reply. In practice, this limit is reached only if the program ignores the request.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Returns the numbers of the challenges that the program implements.
+/// Returns the challenges that the program implements, as numbers from 1 to 6.
 ///
 /// # Errors
 ///
@@ -35,8 +36,8 @@ pub(super) fn implemented_challenges(
     let (init_timeout, start_time) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
     Node::start(program, init_timeout)?;
     let probes = probes();
-    // The probes run concurrently and slow each other down, so extend the timeouts by the startup time that was just
-    // measured, once per probe. This matters for a JVM on a busy machine.
+    // The probes run concurrently and slow each other down, especially if the program runs on a JVM and the machine is
+    // busy. To compensate, extend the timeouts by the measured startup time multiplied by the number of probes.
     let slack = start_time.elapsed() * probes.len() as u32;
     let run_probe = |probe| {
         let node = Node::start(program, init_timeout.saturating_add(slack))?;
@@ -115,7 +116,7 @@ struct Node {
 }
 
 impl Node {
-    /// Starts a one-node cluster, and waits until the node has answered `init`.
+    /// Starts the program as the only node of a cluster, and waits until the node has answered `init`.
     fn start(program: &Path, init_timeout: Duration) -> Result<Node> {
         let directory = scratch_directory()?;
         let mut process = Command::new(std::path::absolute(program)?)
@@ -173,8 +174,9 @@ impl Node {
         let _ = self.input.send(format!("{message}\n"));
     }
 
-    /// Returns the first message to the client that satisfies `predicate`, or `None` if the program exits or the
-    /// timeout expires. While waiting, routes the messages that the node sends to services or to itself.
+    /// Waits for a message to the client, and returns the first such message that satisfies `predicate`. Returns `None`
+    /// if the program exits or the timeout expires. While waiting, this method delivers the messages that the node
+    /// sends to itself or to Maelstrom's services, such as `lin-kv`.
     #[expect(clippy::disallowed_methods, reason = "the program runs in real time")]
     fn receive(&mut self, timeout: Duration, predicate: impl Fn(&Value) -> bool) -> Option<Value> {
         let deadline = Instant::now() + timeout;
@@ -201,7 +203,7 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // Both calls fail only if the program has already ended.
+        // Ignore the errors, which can only mean that the program has already exited.
         let _ = kill_process_group(Pid::from_child(&self.process), Signal::KILL);
         let _ = self.process.wait();
     }

@@ -1,4 +1,5 @@
-//! Finds the executables in a repository, and those that `go install` has placed outside it.
+//! Searches the user's repository for executables. Also searches Go's `bin` directory, because `go install` puts
+//! programs there instead of in the repository.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,11 +11,11 @@ use walkdir::{DirEntry, WalkDir};
 use super::inspect::{Kind, inspect};
 use super::names::{Confidence, Name, Purpose};
 
-/// The maximum search depth, in path components. Gradle's `3a/app/build/install/app/bin/app` is the deepest known
-/// layout.
+/// The maximum search depth, in path components. The deepest known layout is Gradle's, for example
+/// `3a/app/build/install/app/bin/app`.
 const DEPTH_MAX: usize = 7;
 
-/// Directories of dependencies, intermediate files and results.
+/// The directories that the search skips. They hold dependencies, intermediate build files or test results.
 const IGNORED_DIRECTORIES: [&str; 9] = [
     "node_modules",
     "vendor",
@@ -34,12 +35,16 @@ pub(super) struct Candidate {
     /// The path as displayed to the user, relative to the repository or to `~`.
     pub display_path: String,
     pub name: Name,
+    /// What the program is for, such as a particular challenge. This is inferred from its path.
     pub purpose: Purpose,
+    /// Whether the file is clearly a node, possibly a node, or something else.
     pub kind: Kind,
-    /// The challenges whose requests the file mentions. Empty if the file contains no strings from Maelstrom's
-    /// protocol, such as `init_ok`. This heuristic is only reliable enough for suggestions.
+    /// The numbers of the challenges whose request types occur as strings in the file. The list is empty if the file
+    /// contains no strings from Maelstrom's protocol, such as `init_ok`. This heuristic is unreliable, so it is used
+    /// only to make suggestions.
     pub mentioned_challenges: Vec<u8>,
-    /// Whether the file is in Go's `bin` directory and may have been built from another repository.
+    /// Whether the file is in Go's `bin` directory and has no source in this repository. Such a file may belong to
+    /// another project.
     pub is_external: bool,
     pub modified_at: SystemTime,
 }
@@ -90,8 +95,8 @@ fn should_search(entry: &DirEntry) -> bool {
     if !entry.file_type().is_dir() {
         return true;
     }
-    // Skip Maelstrom's release, which includes demo solutions, and Cargo's `build` directory, which holds build
-    // scripts.
+    // Skip an unpacked Maelstrom release, because it includes demo solutions. Also skip Cargo's `build` directory,
+    // because its executables are build scripts.
     let is_maelstrom = path.join("demo/ruby").is_dir() || path.join("lib/maelstrom.jar").exists();
     let is_cargo_internal = name == "build" && path.with_file_name(".fingerprint").exists();
     !(is_maelstrom || is_cargo_internal || IGNORED_DIRECTORIES.contains(&&*name))
@@ -111,8 +116,8 @@ pub(super) fn go_bin() -> Option<PathBuf> {
 }
 
 /// Returns the candidates in `go_bin`. A program whose source is in the user's repository is classified like any other
-/// file. Any other program is included only if it looks like a node, and is marked as unconfirmed, so that Eddy asks
-/// the user before running it. `sources` is the result of `go_sources`.
+/// file. Any other program is included only if it looks like a node, and is marked as unconfirmed. Eddy asks the user
+/// before it runs an unconfirmed program. `sources` is the result of `go_sources`.
 fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
     let candidate = |file: PathBuf| {
         let path = go_bin.join(&file);
@@ -121,9 +126,12 @@ fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) 
             .unwrap_or_else(|| path.clone())
             .display()
             .to_string();
+        // `inspect` infers the challenge from its last argument. If the program has exactly one source directory,
+        // include that directory in the argument.
         match sources.get(&file).map(Vec::as_slice) {
             Some([directory]) => inspect(&path, display_path, &directory.join(&file)),
             Some(_) => inspect(&path, display_path, &file),
+            // The name suggests that the program is unrelated to any challenge.
             None if Name::from_path(&file).confidence() == Confidence::Weak => None,
             None => inspect(&path, display_path, &file)
                 .filter(|candidate| candidate.kind == Kind::Node)

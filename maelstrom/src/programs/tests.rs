@@ -1,4 +1,5 @@
-//! Tests how Eddy finds a user's program for each challenge.
+//! Tests how Eddy finds a user's program for each challenge. Challenges are identified by Fly.io's numbers, such as `1`
+//! (echo) or `3a` (the first part of broadcast). `FILE_NAME` is the name of the configuration file, `scorecard.toml`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -7,15 +8,15 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// The contents of a binary that implements the protocol without a library. It starts with `MZ`, one of the magic
-/// numbers by which Eddy recognizes a binary.
+/// The contents of a fake binary that looks like a node written without a Maelstrom library. It starts with `MZ`, one
+/// of the magic numbers that Eddy uses to recognize binaries.
 const PLAIN_BINARY: &str = "MZ in_reply_to echo broadcast offsets";
 
-/// The contents of a binary that was built with Maelstrom's Go library.
+/// The contents of a fake binary that looks as if it was built with Maelstrom's Go library.
 const GO_LIBRARY_BINARY: &str = "\x7fELF github.com/jepsen-io/maelstrom/demo/go in_reply_to";
 
-/// A node that writes to lin-kv before it answers `init`, implements echo and broadcast, and exits on any other
-/// request.
+/// A node that implements echo and broadcast, and exits on a request from any other workload. Before it answers `init`,
+/// it writes to lin-kv and waits for the reply.
 const NODE_SCRIPT: &str = r#"#!/bin/sh
 id=0
 while read -r line; do
@@ -37,14 +38,15 @@ done
 /// A script that is not a node. It creates a marker file if it is ever run.
 const MARKER_SCRIPT: &str = "#!/bin/sh\ntouch \"$0.ran\"\n";
 
-/// Creates a directory from pairs of file name and contents. A trailing `*` in a name makes the file executable.
+/// Creates a temporary directory with the given `(name, contents)` files. A trailing `*` in a name makes the file
+/// executable.
 fn create_directory(files: &[(&str, &str)]) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     for (name, contents) in files {
         let path = directory.path().join(name.trim_end_matches('*'));
         fs::create_dir_all(path.parent().unwrap()).unwrap();
-        // Write the file from a shell, not from this process. A child forked by another test could inherit the open
-        // file, and executing the file would then fail with ETXTBSY.
+        // Let a shell write the file. If this process wrote it, a child process forked by a concurrent test could
+        // inherit the writable descriptor. Executing the file would then fail with ETXTBSY.
         let status = std::process::Command::new("sh")
             .args(["-c", "printf %s \"$1\" > \"$0\""])
             .arg(&path)
@@ -82,13 +84,13 @@ fn select_interactively(directory: &TempDir, answers: &str) -> (Result<Selection
     (selection, String::from_utf8(terminal_output).unwrap())
 }
 
-/// Saves the `scorecard.toml` suggested in the notes.
+/// Extracts the suggested `scorecard.toml` from `notes`, which is Eddy's message to the user, and saves that file.
 fn save_suggestion(directory: &TempDir, notes: &str) {
     let (_, entries) = notes.rsplit_once(&format!("{FILE_NAME}:\n")).unwrap();
     fs::write(directory.path().join(FILE_NAME), entries).unwrap();
 }
 
-/// Formats the chosen programs as in `1=echo 3a=broadcast`.
+/// Formats the selection as `challenge=program` pairs, such as `1=echo 3a=broadcast`.
 fn format_choices(selection: &Selection) -> String {
     let choices: Vec<String> = Suite::official()
         .iter()
@@ -133,6 +135,7 @@ fn most_specific_name_wins() {
 
 #[test]
 fn only_unambiguous_files_are_classified_as_nodes() {
+    // Eddy may run a `Node` without asking. An `Unconfirmed` file needs the user's consent, and a `Tool` is not a node.
     use Kind::{Node, Tool, Unconfirmed};
     let python = |text: &str| format!("#!/usr/bin/env python3\n{text}\n");
     let starter = include_str!("../../starters/python/node.py");
@@ -218,6 +221,7 @@ fn suggested_config_selects_only_the_likely_node() {
         format_choices(&select(&directory).unwrap()),
         "1=worker 3a=worker 3b=worker 3c=worker 3d=worker 3e=worker"
     );
+    // The directory holds the three scripts and `scorecard.toml`. There is no marker file, so no marker script has run.
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 4);
 }
 
@@ -228,7 +232,7 @@ fn confirmed_file_is_probed_and_remembered() {
         ("kafka.sh*", MARKER_SCRIPT),
         ("3e*", PLAIN_BINARY),
     ]);
-    // The first two answers are invalid. The third confirms `worker`.
+    // The answers `y` and `3` are invalid. The answer `2` confirms that `worker` is a node.
     let (selection, terminal_output) = select_interactively(&directory, "y\n3\n2\n");
     assert!(
         terminal_output.contains("  1  kafka.sh\n  2  worker\n"),
@@ -253,6 +257,7 @@ fn confirmed_file_is_probed_and_remembered() {
 #[test]
 fn empty_answer_is_saved_but_eof_is_not() {
     let directory = create_directory(&[("kafka.sh*", MARKER_SCRIPT), ("echo*", PLAIN_BINARY)]);
+    // Empty input is an immediate EOF, whereas a lone newline is an empty answer.
     assert!(select_interactively(&directory, "").0.is_err());
     assert!(!directory.path().join(FILE_NAME).exists());
     assert_eq!(
@@ -380,6 +385,7 @@ fn configured_commands_take_priority_and_run_in_config_directory() {
         .into_iter()
         .flatten()
         .collect();
+    // Only the broadcast challenges 3a to 3e have programs, so index 3 is 3d and index 4 is 3e.
     assert_eq!(programs[3].path, directory.path().join("gossip"));
     let config_directory = directory.path().canonicalize().unwrap();
     for start_directory in [&config_directory, Path::new("/")] {

@@ -1,7 +1,8 @@
-//! A catalog of the anomalies that checkers report. Each entry has a definition, a typical cause and an example.
+//! A catalog of the anomalies that checkers report. Each entry has the anomaly's meaning, the mistake that usually
+//! causes it, and an example.
 //!
-//! The catalog is parsed from `docs/anomalies.md`. It provides the page `anomalies.html`, and the definitions that are
-//! shown below the explanation of a failed run. The function [`format_as_text`] formats the catalog for a terminal.
+//! The catalog is parsed from `docs/anomalies.md`. It is shown in three places: on the page `anomalies.html`, below the
+//! explanation of a failed run, and in the terminal (see [`format_as_text`]).
 
 use std::sync::LazyLock;
 
@@ -14,15 +15,15 @@ use super::page;
 static GROUPS: LazyLock<Vec<Group>> =
     LazyLock::new(|| parse_groups(include_str!("../../docs/anomalies.md")));
 
-/// The prefix of the paragraph that describes the usual mistake.
+/// In `docs/anomalies.md`, this prefix starts the paragraph about the mistake that usually causes an anomaly.
 const MISTAKE_PREFIX: &str = "Usual mistake: ";
 
 /// An anomaly that a checker can report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anomaly {
-    /// The name used in results, followed by its aliases.
+    /// The anomaly's names. The first is the name that checkers report, and the rest are aliases.
     names: Vec<&'static str>,
-    /// The meaning, in complete sentences.
+    /// What the anomaly means, in complete sentences.
     pub meaning: String,
     /// The mistake that usually causes the anomaly.
     pub mistake: String,
@@ -30,7 +31,7 @@ pub struct Anomaly {
     example: String,
 }
 
-/// The anomalies of a group of workloads.
+/// The anomalies that can occur in one workload, or in several related workloads.
 #[derive(Clone, Debug)]
 struct Group {
     title: &'static str,
@@ -63,7 +64,7 @@ fn split_heading(heading: &'static str) -> (&'static str, Vec<&'static str>) {
 }
 
 impl Group {
-    /// Returns an anomaly's element ID on the page.
+    /// Returns the HTML `id` of an anomaly's section on the page.
     fn element_id(&self, anomaly: &Anomaly) -> String {
         match self.workloads.first() {
             Some(workload) => format!("{workload}-{}", anomaly.name()),
@@ -87,13 +88,14 @@ impl Anomaly {
         }
     }
 
-    /// Returns the name used in results.
+    /// Returns the name that checkers report.
     pub fn name(&self) -> &'static str {
         self.names[0]
     }
 }
 
-/// Looks up an anomaly of a workload by name. Returns the anomaly's element ID, and the anomaly.
+/// Looks up an anomaly by name among the anomalies of `workload`. Returns the HTML `id` of its section on the page, and
+/// the anomaly itself.
 pub(super) fn find_by_name(workload: &str, name: &str) -> Option<(String, &'static Anomaly)> {
     let applies_to_workload =
         |group: &&Group| group.workloads.is_empty() || group.workloads.contains(&workload);
@@ -104,8 +106,8 @@ pub(super) fn find_by_name(workload: &str, name: &str) -> Option<(String, &'stat
     })
 }
 
-/// Renders the page that lists all anomalies. The page is stored with the other pages of a run. `has_messages` is
-/// whether the navigation links to the run's `messages.html`.
+/// Renders the page that lists all anomalies. The page is stored with the other pages of a run. If `has_messages` is
+/// set, the navigation bar includes a link to the run's `messages.html`.
 pub(super) fn render_page(has_messages: bool) -> String {
     let content = html! {
         h1 { "Anomalies" }
@@ -137,7 +139,7 @@ pub fn similar_names(name: &str) -> Vec<&'static str> {
     )
 }
 
-/// Formats the anomalies with the given name as text, or all anomalies if `name` is `None`.
+/// Formats the catalog as plain text. If `name` is given, only the anomalies with that name or alias are included.
 pub fn format_as_text(name: Option<&str>) -> String {
     let mut text = String::new();
     for group in &*GROUPS {

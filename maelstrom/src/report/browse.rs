@@ -1,5 +1,5 @@
-//! Serves the store (the directory in which Eddy saves runs) as a website, which shows a list of runs and the files of
-//! each run.
+//! A website for browsing the *store*, the directory in which Eddy saves runs. The site shows a list of the runs, and
+//! the files of each run.
 //!
 //! The site never serves a file outside the store, regardless of the request path or of symbolic links.
 
@@ -33,7 +33,7 @@ pub struct Browser {
 }
 
 impl Browser {
-    /// Opens the store in a directory.
+    /// Opens the store whose directory is `root`.
     ///
     /// # Errors
     ///
@@ -52,8 +52,9 @@ impl Browser {
         full_path.starts_with(&self.root).then_some(full_path)
     }
 
-    /// Renders a directory listing with the directory's plots inline. If the directory is a run without an index page,
-    /// such as a plain Maelstrom run, the listing also shows the run's description and outcome.
+    /// Renders a directory listing, and shows the directory's plots inline. Some runs, such as Maelstrom's, have no
+    /// `index.html` and get this listing instead. For those runs, the listing also shows the description and the
+    /// outcome.
     fn render_directory(&self, full_path: &Path, relative_path: &str) -> Result<Response> {
         let mut names = Vec::new();
         for entry in fs::read_dir(full_path)? {
@@ -82,7 +83,8 @@ impl Browser {
         ))
     }
 
-    /// Compares the two runs that a query string such as `a=echo/TIME&b=echo/TIME` names.
+    /// Renders a comparison of two runs. The query parameters `a` and `b` hold the paths of the runs, as in
+    /// `a=echo/TIME&b=echo/TIME`.
     fn compare(&self, query: &str) -> Response {
         let run_from_parameter = |name: &str| {
             let mut parameters = query.split('&').filter_map(|pair| pair.split_once('='));
@@ -134,8 +136,9 @@ impl Site for Browser {
         let Some(full_path) = self.resolve_path(relative_path) else {
             return Response::text_error(404, "There is no such page.");
         };
-        // A run's page links to the list of runs as `../../`, so serve the list both at the store's root and in the
-        // subdirectory that holds Maelstrom's runs.
+        // A run's page reaches the list of runs through the link `../../`. For Eddy's runs, that link leads to the
+        // store's root. For Maelstrom's runs, it leads to `MAELSTROM_STORE`. Both directories must therefore show the
+        // list.
         if full_path == self.root || full_path == self.root.join(MAELSTROM_STORE) {
             return page_response("Runs", list::STYLE, &html! {}, &list::render(&runs()));
         }
@@ -176,7 +179,8 @@ fn serve_file(full_path: &Path) -> Result<Response> {
         _ => TEXT,
     };
     let stored_bytes = fs::read(full_path).with_context(|| format!("{}", full_path.display()))?;
-    // A page that an earlier version of Eddy wrote is regenerated if possible. Otherwise, the stored file is served.
+    // If an earlier version of Eddy wrote this page, try to regenerate the page. In all other cases, and if that fails,
+    // serve the stored file.
     let regenerated = earlier::regenerate_page(full_path, &stored_bytes).and_then(Result::ok);
     let body = regenerated.map_or(stored_bytes, String::into_bytes);
     Ok(Response::with_body(content_type, body))

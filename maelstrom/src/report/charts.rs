@@ -1,4 +1,5 @@
-//! Draws a workload's line, span and distribution charts in a common style.
+//! Draws the charts that a workload defines, all in the same style. There are three kinds: line charts, span charts
+//! (rows of time intervals) and distributions.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use super::plot::{COLORS, Plot, Scale, Series, draw_x_ticks, fault_color, new_ca
 use crate::chart::{self, Chart, Span};
 use eddy_bench::svg::Svg;
 
+// The layout of a span chart, in pixels: the edges of the plot area, and the height of one row.
 const LEFT: f64 = 92.0;
 const RIGHT: f64 = 980.0;
 const TOP: f64 = 46.0;
@@ -18,7 +20,7 @@ const ROW_HEIGHT: f64 = 24.0;
 /// The approximate width of one character in a label, in pixels.
 const CHARACTER_WIDTH: f64 = 6.4;
 
-/// Draws a chart of a run that lasted until `end`, as SVG. Returns `None` if there is nothing to draw.
+/// Draws a chart as SVG. `end` is the time at which the run ended. Returns `None` if there is nothing to draw.
 pub(super) fn draw(chart: &Chart, end: Duration, faults: &[FaultInterval]) -> Option<String> {
     match chart {
         Chart::Lines {
@@ -47,6 +49,7 @@ fn draw_line_chart(
 ) -> Option<String> {
     let values = series.iter().flat_map(|series| &series.points);
     let max_value = values.clone().map(|(_, value)| *value).fold(0.0, f64::max);
+    // Return `None` if there are no points.
     values.clone().next()?;
     let min_value = values.map(|(_, value)| *value).fold(0.0, f64::min);
     let scale = Scale::linear_around(min_value, max_value);
@@ -56,13 +59,14 @@ fn draw_line_chart(
         let to_seconds = |(at, value): &(Duration, f64)| (at.as_secs_f64(), *value);
         let mut points: Vec<(f64, f64)> = line.points.iter().map(to_seconds).collect();
         if let (true, Some(last)) = (line.stepped, points.last().copied()) {
+            // In a step chart, the last value holds until the end of the run.
             points.push((end.as_secs_f64().max(last.0), last.1));
         }
         let plot_series = Series {
             name: line.name.clone(),
             color: COLORS[index % COLORS.len()],
-            // `draw_curve` draws a dashed line for a nonzero shape index, which distinguishes lines once the colors
-            // repeat.
+            // The shape index becomes nonzero once all colors have been used. `draw_curve` then draws a dashed line, so
+            // that lines of the same color can be told apart.
             shape_index: index / COLORS.len(),
             points,
             ..Series::default()
@@ -78,8 +82,8 @@ fn draw_line_chart(
     Some(plot.finish())
 }
 
-/// Returns the words that occur in the label of every mark (an event that is marked on the time axis). The legend uses
-/// these words to describe the marks.
+/// Returns the words that the labels of all marks have in common. A *mark* highlights an event on the time axis, and
+/// the legend uses the common words to describe all marks at once.
 fn common_words(marks: &[chart::Mark]) -> String {
     let is_common = |word: &&str| {
         let mut labels = marks.iter().map(|mark| &mark.label);
@@ -100,6 +104,7 @@ fn draw_span_chart(
     if spans.is_empty() {
         return None;
     }
+    // Rows are sorted by the length of their name first, so that `n9` comes before `n10`.
     let mut spans_by_row: BTreeMap<(usize, &str), Vec<&Span>> = BTreeMap::new();
     for span in spans {
         spans_by_row
@@ -123,6 +128,7 @@ fn draw_span_chart(
     }
     for (index, ((_, name), spans)) in spans_by_row.iter().enumerate() {
         let y = TOP + ROW_HEIGHT * index as f64;
+        // The CSS classes "end" and "mid" (below) make text right-aligned and centered.
         svg.text("end", (LEFT - 8.0, y + 16.0), name);
         svg.line("grid", (LEFT, y + ROW_HEIGHT), (RIGHT, y + ROW_HEIGHT));
         for span in spans {
@@ -134,6 +140,8 @@ fn draw_span_chart(
     Some(svg.finish())
 }
 
+/// Draws a span as a bar in the row whose top edge is at `y`. A span that is part of an anomaly (`span.wrong`) is
+/// highlighted.
 fn draw_span(svg: &mut Svg, span: &Span, [left, right]: [f64; 2], y: f64) {
     let class = if span.wrong { "span wrong" } else { "span" };
     let width = (right - left).max(1.5);

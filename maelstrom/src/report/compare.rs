@@ -17,7 +17,7 @@ use crate::results::{Assessment, Metric, StoredRun};
 use crate::spec::{applicable_options, matching_challenges};
 use crate::table::{Table, align_columns, wrap_text};
 
-/// The latency quantiles to compare.
+/// The latency quantiles to compare, with their labels.
 const QUANTILES: [(&str, f64); 4] = [
     ("median", 0.5),
     ("95th", 0.95),
@@ -25,15 +25,15 @@ const QUANTILES: [(&str, f64); 4] = [
     ("max", 1.0),
 ];
 
-/// The number of characters available for the values on one line of text output. The HTML page does not truncate
-/// values.
+/// The total width of the values on one line of text output, in characters. Values that do not fit are truncated. The
+/// HTML page has no such limit.
 const MAX_VALUE_CHARS: usize = 72;
 
 /// The minimum width of a cell in characters, regardless of the number of runs.
 const MIN_CELL_CHARS: usize = 22;
 
-/// A note that explains why network latency slows down client operations, even though it applies only to messages
-/// between nodes.
+/// A note for the latency section. The configured network latency applies only to messages between nodes, and this note
+/// explains why client operations are delayed too.
 const QUEUEING_NOTE: &str = "Requests wait behind earlier messages to the same node, as in Maelstrom. So messages \
     between nodes, which have a latency, delay operations, even reads.";
 
@@ -51,7 +51,7 @@ pub struct Comparison {
 pub struct Section {
     /// The title.
     pub title: &'static str,
-    /// The rows. Empty if the section lists only differences and the runs do not differ.
+    /// The rows. The options section lists only differences, so it is empty if all runs have the same options.
     pub rows: Vec<ComparedRow>,
     /// A note to display below the rows.
     pub note: Option<&'static str>,
@@ -64,8 +64,8 @@ pub struct ComparedRow {
     pub name: String,
     /// The value in each run, or `–` if a run has none.
     pub values: Vec<String>,
-    /// The change in each run relative to the first run. An entry is empty for the first run and for non-numeric
-    /// values.
+    /// The change from the first run's value to each run's value, such as `+5.0 %`. The string is empty for the first
+    /// run and for non-numeric values.
     pub changes: Vec<String>,
 }
 
@@ -96,8 +96,11 @@ impl ComparedRun {
         self.stored.record.as_ref()
     }
 
-    /// Returns the run's assessment, such as "solved", for each challenge whose official test has the same options as
-    /// the run. If there is no such challenge, returns "not solved" if a warning proves a bug, and `None` otherwise.
+    /// Returns an assessment, such as "solved", for each challenge that the run matches. A run matches a challenge if
+    /// it has the options of that challenge's official test.
+    ///
+    /// If the run matches no challenge, the result is normally `None`. It is "not solved" if one of the run's warnings
+    /// proves a bug.
     fn assessment(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         let challenge_assessments = self
@@ -112,8 +115,8 @@ impl ComparedRun {
         challenge_assessments.or(result.bug_warning().map(|_| "not solved".to_owned()))
     }
 
-    /// Returns the reason why the run is not valid. For a valid run, returns a bug that the verdict does not reflect,
-    /// if there is one.
+    /// Describes what went wrong in the run. This is normally the explanation of a verdict other than `valid`. If the
+    /// verdict is `valid` but the run still revealed a bug, it is a description of that bug.
     fn explanation(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         result.explanation.clone().or_else(|| result.bug_reason())
@@ -121,11 +124,12 @@ impl ComparedRun {
 }
 
 impl Comparison {
-    /// Compares each of the runs with the first run. There must be at least two runs.
+    /// Compares the first run with each of the other runs. There must be at least two runs.
     ///
     /// # Errors
     ///
-    /// Returns an error that names the path if a directory is not a run or a file cannot be read.
+    /// Returns an error if a directory does not contain a run, or if a file cannot be read. The error includes the
+    /// path.
     pub fn from_runs(directories: &[&RunDirectory]) -> Result<Comparison> {
         let runs = directories
             .iter()
@@ -151,7 +155,8 @@ impl Comparison {
         })
     }
 
-    /// Formats the comparison as text, with a paragraph per run followed by a table with a column per run.
+    /// Formats the comparison as text. The text starts with one paragraph per run, and ends with a table that has one
+    /// column per run.
     pub fn to_text(&self) -> String {
         let (overview, other_sections) = self.sections.split_first().expect("the runs come first");
         let run_count = self.run_urls.len();
@@ -246,8 +251,8 @@ impl Comparison {
 const STYLE: &str = include_str!("assets/compare.css");
 
 impl Section {
-    /// Returns the display title. The metrics section is titled `figures` internally, because the JSON output keeps
-    /// that older key.
+    /// Returns the display title. It differs from `title` only for the metrics section. That section's `title` is
+    /// `figures`, an older name that the JSON output still uses as a key.
     fn heading(&self) -> &str {
         if self.title == "figures" {
             "metrics"
@@ -258,7 +263,7 @@ impl Section {
 }
 
 impl ComparedRow {
-    /// Returns one cell per run, which contains the value followed by its change.
+    /// Returns one cell per run. A cell contains the run's value, followed by its change relative to the first run.
     fn cells(&self) -> impl Iterator<Item = String> {
         self.values
             .iter()
@@ -417,6 +422,7 @@ fn metric_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
 fn latency_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     let operations = runs.iter().flat_map(|run| run.history.clients());
     let functions: BTreeSet<&str> = operations.map(|operation| &*operation.f).collect();
+    // `None` stands for all operations together. That group is redundant if there is only one kind of operation.
     let overall_group = (functions.len() != 1).then_some(None);
     let groups = overall_group
         .into_iter()

@@ -1,11 +1,11 @@
-//! Collects a run's contradictions. A contradiction is a counterexample: it describes an anomaly and lists the
-//! operations that prove it.
+//! Collects a run's contradictions for the HTML report. A *contradiction* describes an anomaly and lists the operations
+//! that prove it. Each contradiction is returned as a `Finding`.
 
 use serde_json::Value as Json;
 
 use crate::check::{Finding, Results};
 
-/// The maximum number of contradictions that a page shows.
+/// The maximum number of contradictions in a report.
 const MAX_CONTRADICTIONS: usize = 50;
 
 /// Returns the contradictions that the workload's checker found.
@@ -16,7 +16,7 @@ pub(super) fn from_results(results: &Results) -> Vec<Finding> {
     )
 }
 
-/// Returns the contradictions of a stored run, given the contents of its `results.json`.
+/// Returns the contradictions of a stored run. `results` is the content of the run's `results.json`.
 pub(super) fn from_json(results: &Json) -> Vec<Finding> {
     let findings = results["explanation"]["findings"].as_array();
     take_with_operations(findings.into_iter().flatten().map(|finding| {
@@ -28,7 +28,7 @@ pub(super) fn from_json(results: &Json) -> Vec<Finding> {
     }))
 }
 
-/// Returns the first `MAX_CONTRADICTIONS` candidates that cite at least one operation.
+/// Drops the candidates that list no operations, and returns at most `MAX_CONTRADICTIONS` of the rest.
 fn take_with_operations(candidates: impl Iterator<Item = Finding>) -> Vec<Finding> {
     let with_operations = candidates.filter(|candidate| !candidate.operations.is_empty());
     with_operations.take(MAX_CONTRADICTIONS).collect()

@@ -11,11 +11,14 @@ use crate::check::{Results, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Operation};
 
-/// The maximum number of keys that get their own files. Keys that failed the check have priority.
+/// The maximum number of keys for which files are written. If there are more keys, the keys that failed the check have
+/// priority.
 const MAX_KEYS: usize = 500;
 
-/// Writes `independent/<key>/{history,results}.edn` if the checker reports results per key. Also writes
-/// `elle/<anomaly>.txt` for each transactional anomaly.
+/// Writes the files into `directory`, using Jepsen's directory names.
+///
+/// If the checker reports results per key, each key gets `history.edn` and `results.edn` in `independent/<key>/`. Each
+/// kind of transactional anomaly gets a description in `elle/<anomaly>.txt`.
 pub(super) fn write(directory: &Path, history: &History, results: &Results) -> Result<()> {
     if let Some(analysis) = results.workload_as::<TxnAnalysis>() {
         for (anomaly, text) in analysis.descriptions() {
@@ -27,6 +30,7 @@ pub(super) fn write(directory: &Path, history: &History, results: &Results) -> R
         return Ok(());
     };
     let mut results: Vec<(&Value, &Value)> = results.iter().collect();
+    // Sort the valid keys last, so that they are the first to be omitted.
     results.sort_by_key(|(_, results)| Verdict::of_results(results) == Verdict::Valid);
     results.truncate(MAX_KEYS);
     let operations = group_by_key(history);
@@ -46,7 +50,7 @@ fn write_file(directory: &Path, name: &str, text: &str) -> Result<()> {
     result.with_context(|| format!("{}", path.display()))
 }
 
-/// The operations grouped by key. Faults are stored under `None`.
+/// The client operations, grouped by key. Nemesis operations (faults) have no key, so they are grouped under `None`.
 type OperationsByKey<'a> = BTreeMap<Option<&'a Value>, Vec<&'a Operation>>;
 
 fn group_by_key(history: &History) -> OperationsByKey<'_> {
@@ -61,7 +65,8 @@ fn group_by_key(history: &History) -> OperationsByKey<'_> {
     groups
 }
 
-/// Returns the operations on one key, interleaved with the faults. The key is stripped from each operation's value.
+/// Returns the operations on one key, interleaved with the nemesis operations. Each client operation's `[key value]`
+/// pair is replaced with just the value.
 fn history_for_key(key: &Value, operations: &OperationsByKey<'_>) -> Vec<Operation> {
     let operations = [Some(key), None].map(|key| operations.get(&key));
     let operations = operations.into_iter().flatten().flatten();

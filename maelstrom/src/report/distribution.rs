@@ -1,4 +1,5 @@
-//! Plots groups of samples on a shared axis as cumulative distributions, histograms and box plots.
+//! Plots the distribution of one or more groups of samples. Each group gets a cumulative distribution curve, a
+//! histogram and a box plot. All groups share the same axes.
 
 use super::plot::{COLORS, Plot, Scale, Series};
 use crate::chart::Group;
@@ -10,10 +11,10 @@ const BIN_COUNT: usize = 48;
 /// The number of points on a distribution curve.
 const CURVE_POINTS: usize = 400;
 
-/// An axis is logarithmic if the ratio of the largest sample to the smallest exceeds this value.
+/// The x-axis is logarithmic if the largest sample is more than this many times the smallest positive sample.
 const LOGARITHMIC_RATIO: f64 = 50.0;
 
-/// Draws the non-empty groups. Returns `None` if there are no samples.
+/// Draws the non-empty groups, and returns the plot as SVG. Returns `None` if there are no samples.
 pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> {
     let mut groups = groups.to_vec();
     groups.retain(|group| !group.samples.is_empty());
@@ -27,6 +28,7 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
         title,
         (label, scale),
         y_axis,
+        // The top margin, in pixels. It has room for one box plot per group.
         20.0 * groups.len() as f64 + 8.0,
     );
     for (index, Group { name, samples }) in groups.iter_mut().enumerate() {
@@ -59,7 +61,7 @@ fn choose_scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
     }
 }
 
-/// Returns the cumulative distribution of the samples, in percent.
+/// Returns the cumulative distribution of the samples, as `(value, percent)` points.
 fn cumulative_distribution(sorted_samples: &[f64]) -> Vec<(f64, f64)> {
     let count = sorted_samples.len();
     let step = count.div_ceil(CURVE_POINTS).max(1);
@@ -86,6 +88,7 @@ fn histogram(sorted_samples: &[f64], scale: Scale) -> Vec<(f64, f64)> {
         .enumerate()
         .map(|(bin, &count)| {
             let left = scale.value_at(bin as f64 / BIN_COUNT as f64);
+            // The y-axis goes up to 100, so 50 is half its height.
             (left, 50.0 * count as f64 / max_count)
         })
         .collect();
@@ -118,6 +121,7 @@ mod tests {
         else {
             panic!("the chart is a distribution");
         };
+        // The samples are latencies in milliseconds. Only the 5 ms read overlaps the kill.
         assert_eq!(groups[0].samples, [2.0]);
         assert_eq!(groups[1].samples, [5.0]);
     }

@@ -1,4 +1,5 @@
-//! Renders the diagram of an anomaly, with a sentence for each event.
+//! Renders the explanation of an anomaly as HTML. An explanation consists of a diagram, and one sentence for each event
+//! in the diagram.
 //!
 //! The diagram is drawn in both a wide and a narrow layout, and the style sheet selects which layout to show. Without
 //! JavaScript, the page shows the diagram and all sentences. With JavaScript, the arrow keys step through the events.
@@ -18,7 +19,8 @@ pub(super) const MODULES: [Module; 3] = files! {
     "assets/story": "story.js" "walk.js" "export.js";
 };
 
-/// Renders the page heading, which states what went wrong (the explanation's claim) and the cause, if known.
+/// Renders the page heading. The heading states what went wrong (`explanation.claim`), followed by the cause if it is
+/// known.
 pub(super) fn render_heading(explanation: &Explanation) -> Markup {
     html! {
         h1.claim {
@@ -55,7 +57,8 @@ pub(super) fn render_figure(explanation: &Explanation, links: &Links<'_>) -> Mar
     }
 }
 
-/// Renders an explanation's diagram without controls. This is used for anomalies other than the page's main anomaly.
+/// Renders an explanation's diagram without buttons or a list of events. A page uses this form for every anomaly except
+/// the main one.
 pub(super) fn render_static_diagram(explanation: &Explanation) -> Markup {
     html! { div.story { (render_layouts(explanation)) } }
 }

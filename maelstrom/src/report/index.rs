@@ -1,4 +1,7 @@
-//! Renders a run's index page, which shows the verdict and its reason, the metrics, and links to all other files.
+//! Renders a run's index page. The page shows the verdict, the reason for the verdict, and the metrics. It also links
+//! to the run's other files.
+//!
+//! If Eddy has diagnosed an anomaly, the page starts with that diagnosis, which is called the *main explanation*.
 
 mod adversary;
 mod unsuccessful;
@@ -25,8 +28,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 .meaning { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: 0 2.5rem; }
 .meaning h2 { font-size: 1rem; margin: .4rem 0 0; } .meaning p { margin: .1rem 0 .6rem; }";
 
-/// The maximum number of diagrams in addition to that of the main explanation, which describes the run's first anomaly
-/// at the top of the page.
+/// The maximum number of diagrams for anomalies that the main explanation does not cover.
 const MAX_EXTRA_DIAGRAMS: usize = 5;
 
 /// The files that may be in a run's directory, with their descriptions.
@@ -119,12 +121,12 @@ fn render_failure_reason(
     links: &Links<'_>,
 ) -> Markup {
     let failure = summary.failure.map(|failure| format!("{failure:#}"));
-    // The top of the page already states and defines the anomaly of the main explanation, so this section omits that
-    // anomaly.
+    // The top of the page already describes the main explanation's anomaly, so this section does not repeat it.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
     let explained_anomaly = results
         .and_then(Results::diagnosis)
         .map(|main_explanation| &*main_explanation.anomaly);
+    // A *term* is an entry in the glossary of anomalies, `anomalies.html`.
     let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
     let terms = terms.filter(|term| Some(&**term) != explained_anomaly);
     let terms: Vec<_> = terms
@@ -163,7 +165,7 @@ fn render_log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
     }
 }
 
-/// Renders the definition of an anomaly and the mistake that usually causes it.
+/// Renders the definition of an anomaly, and describes the mistake that usually causes the anomaly.
 fn render_definition(workload: &str, anomaly: &str) -> Markup {
     html! {
         @if let Some((id, term)) = anomalies::find_by_name(workload, anomaly) {
@@ -179,7 +181,8 @@ fn render_definition(workload: &str, anomaly: &str) -> Markup {
     }
 }
 
-/// Renders diagrams, such as dependency cycles and logs, for the anomalies that the main explanation does not cover.
+/// Renders a diagram for each anomaly that the main explanation does not cover. Such a diagram may show a dependency
+/// cycle, for example.
 fn render_other_anomalies(results: &Results, history: &History) -> Markup {
     let other_anomalies = Explanation::for_other_anomalies(results, history);
     html! {

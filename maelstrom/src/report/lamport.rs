@@ -1,8 +1,8 @@
 //! Draws `messages.svg`, a Lamport diagram of the first messages in a run.
 //!
 //! The file exists because Maelstrom's tutorials refer to it. Each endpoint (a client, node or service) has a vertical
-//! line, and each event (a send or a receive) has a row. The diagram therefore shows the order of events, but not the
-//! time between them.
+//! line called a *lane*, and each event (a send or a receive) has a row. The diagram therefore shows the order of
+//! events, but not the time between them.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use super::{MessageRow, MessageTable};
 use crate::net::Fate;
 
 /// The maximum number of messages to draw. Browsers open a diagram of this size quickly. To see all messages, users can
-/// open the player (`messages.html`), the page that replays the run.
+/// open the *player* (`messages.html`), a page that replays the run.
 const MESSAGES_MAX: usize = 1000;
 
 const ROW_HEIGHT: f64 = 20.0;
@@ -23,14 +23,14 @@ const ROW_HEIGHT: f64 = 20.0;
 /// The endpoint names are repeated after this many rows, so that they stay in view while the user scrolls.
 const ROWS_PER_BLOCK: usize = 30;
 
-/// The distance from the top edge to the first row of names.
+/// The distance from the top edge to the first row of endpoint names, in pixels.
 const TOP: f64 = 84.0;
 
 /// The width of the left and right margins. The left margin contains the timestamps.
 const MARGIN: f64 = 110.0;
 
-/// The default width of the diagram. The diagram is wider if its columns would otherwise be narrower than
-/// [`COLUMN_WIDTH_MIN`].
+/// The default width of the diagram. The diagram grows if necessary to keep the lanes at least [`COLUMN_WIDTH_MIN`]
+/// apart.
 const WIDTH: f64 = 1200.0;
 
 const COLUMN_WIDTH_MIN: f64 = 60.0;
@@ -90,7 +90,7 @@ pub(super) fn draw_diagram(table: &MessageTable) -> String {
     svg.finish()
 }
 
-/// Assigns each endpoint to a column, and each event to a row.
+/// Assigns each endpoint to a lane, and each event to a row.
 struct Layout {
     /// The endpoints from left to right: clients, nodes, services.
     endpoints: Vec<usize>,
@@ -108,8 +108,9 @@ impl Layout {
         let mut endpoints = table.order();
         endpoints.retain(|endpoint| used_endpoints.contains(endpoint));
         endpoints.sort_by_key(|&endpoint| !is_client(table, endpoint));
-        // Sort the events by time, and then by event number: `2 * position` for a send, and one more for the matching
-        // receive. At equal times, a request is thus received before its reply is sent.
+        // Sort the events by time, and then by event number. A message's send has the number `2 * position`, and its
+        // receive has `2 * position + 1`. A request precedes its reply in `messages`, so at equal times the request is
+        // received before the reply is sent.
         let mut events = BTreeSet::new();
         for (position, message) in messages.iter().enumerate() {
             events.insert((message.sent_us, 2 * position));
@@ -121,7 +122,7 @@ impl Layout {
         }
         let mut message_rows = vec![[0; 2]; messages.len()];
         for (row, (_, event)) in events.iter().enumerate() {
-            // A send sets both rows of its message. A receive then overwrites the second.
+            // A send event sets both the send row and the receive row. A receive event then overwrites the receive row.
             message_rows[event / 2][event % 2..].fill(row);
         }
         Layout {
@@ -131,6 +132,7 @@ impl Layout {
         }
     }
 
+    /// Returns the number of gaps between neighboring lanes, but at least 1.
     fn gap_count(&self) -> f64 {
         self.endpoints.len().saturating_sub(1).max(1) as f64
     }
@@ -227,6 +229,7 @@ mod tests {
 
     #[test]
     fn diagram_has_an_arrow_per_message_and_links_to_the_player() {
+        // A line with a body records a send. A short line records that the message was received or dropped.
         let log = r#"[1,0,"c0","n1",null,{"type":"init"}]
 [2,1,"c3","n1",0,{"type":"write","value":"</svg>"}]
 [2,1]
@@ -243,8 +246,8 @@ mod tests {
         };
         assert_eq!(attributes("g", "class"), ["client", "lost", "error"]);
         assert_eq!(attributes("a", "href"), ["messages.html"]);
-        // The arrows end in rows 1 and 4, at y = 124 and y = 184. The lost message ends in a cross instead of an
-        // arrowhead.
+        // The arrows of the two received messages end in rows 1 and 4, at y = 124 and y = 184. The lost message ends in
+        // a cross instead of an arrowhead.
         let arrowheads = attributes("path", "d");
         assert!(
             arrowheads.len() == 2

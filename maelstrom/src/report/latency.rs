@@ -1,4 +1,5 @@
-//! Plots the latency of each operation, and latency quantiles over time windows.
+//! Draws two latency plots. One shows every operation. The other divides the run into time *windows*, and shows the
+//! latency quantiles of each window.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,21 +17,22 @@ const QUANTILES: [(f64, &str); 4] = [
     (1.0, "#9A63C9"),
 ];
 
-/// The length of Maelstrom's window for latency quantiles. Eddy uses the same length for long runs.
+/// The window length that Maelstrom uses for latency quantiles. Eddy uses the same length for long runs, and shorter
+/// windows for short runs.
 const MAX_WINDOW_SECONDS: f64 = 30.0;
 
-/// The bounds on the number of windows that a plot aims for. That target is the run's operation count divided by
+/// The minimum and maximum of the target number of windows. The target is the run's operation count divided by
 /// `MIN_OPERATIONS_PER_WINDOW`, clamped to this range.
 const TARGET_WINDOWS_RANGE: (f64, f64) = (5.0, 20.0);
-/// The hard limit on the number of windows. A long run exceeds its target, because its windows stay at Maelstrom's
-/// length. They grow longer only to keep within this limit.
+/// The hard limit on the number of windows. A long run has more windows than the target, because each window normally
+/// covers at most 30 s. If the run would exceed this limit, its windows are made longer instead.
 const MAX_WINDOWS: f64 = 2000.0;
 
 /// The number of operations that a window should contain on average.
 const MIN_OPERATIONS_PER_WINDOW: f64 = 10.0;
 
-/// The outcomes and their colors, in drawing order. Rarer outcomes are drawn last, so that they appear on top. Failures
-/// have a neutral color because they are often expected.
+/// The outcomes and their colors, in drawing order. Rarer outcomes are drawn last, so that they appear on top.
+/// `Kind::Fail` is gray, because failed operations are often normal.
 const OUTCOMES: [(Kind, &str); 3] = [
     (Kind::Ok, "#3D8FDD"),
     (Kind::Info, "#E08A1E"),
@@ -63,8 +65,8 @@ impl<'a> Timings<'a> {
         }
     }
 
-    /// Groups the operations by function and outcome. Each group comes with a series that has a name and a style but no
-    /// points yet.
+    /// Groups the operations by function and outcome. Returns each group with a plot series for it. The series has a
+    /// name and a style, and the caller adds the points.
     pub fn by_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
         let series = OUTCOMES.into_iter().flat_map(|(outcome, color)| {
             let functions = self.by_function.iter().enumerate();
@@ -85,7 +87,7 @@ impl<'a> Timings<'a> {
     }
 }
 
-/// Draws the latency of every operation at the time of its invocation.
+/// Plots one point per operation: its invocation time and its latency.
 pub(super) fn draw_raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     let (end, scale) = (timings.end, timings.scale);
     let title = "Latency of each operation";
@@ -125,13 +127,15 @@ pub(super) fn draw_quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) ->
                 points,
                 ..Series::default()
             };
+            // Connect only the points of adjacent windows, so that an empty window leaves a gap.
             plot.draw_connected_points(&series, 1.5 * window_secs);
         }
     }
     plot.finish()
 }
 
-/// Returns the midpoint and the sorted latencies of each window in which at least one operation started.
+/// Returns the midpoint (in seconds) and the sorted latencies of each window. Skips windows in which no operation
+/// started.
 fn latencies_by_window(timings: &[Timing], window_secs: f64) -> Vec<(f64, Vec<f64>)> {
     let window_index = |timing: &Timing| (timing.start_secs / window_secs) as u64;
     let windows = timings
@@ -150,8 +154,8 @@ fn latencies_by_window(timings: &[Timing], window_secs: f64) -> Vec<(f64, Vec<f6
     windows.collect()
 }
 
-/// Returns the window length in seconds. The result is `seconds_max`, which is the length that Maelstrom uses, unless
-/// the run would then have too few or too many windows.
+/// Returns the window length in seconds. `seconds_max` is the length that Maelstrom uses. The result is shorter if the
+/// run would otherwise have too few windows, and longer if it would have too many.
 pub(super) fn window_seconds(timings: &Timings<'_>, seconds_max: f64) -> f64 {
     let operation_count: usize = timings.by_function.values().map(Vec::len).sum();
     window_length(timings.end.as_secs_f64(), operation_count, seconds_max)

@@ -1,5 +1,6 @@
-//! Adds links to the text that explains a failed run. Each operation, node and time in the text links to the run's
-//! timeline (`timeline.html`) or to its message player (`messages.html`).
+//! Adds links to the explanation of a failed run. When the text mentions an operation, a node or a time, the mention
+//! becomes a link. Links lead to the run's timeline (`timeline.html`) or to its animation of the messages
+//! (`messages.html`).
 
 use std::collections::BTreeMap;
 
@@ -9,17 +10,17 @@ use crate::check::references::{Part, parts};
 use crate::history::History;
 use crate::report::MessageTable;
 
-/// The number of seconds shown before and after a linked time.
+/// A link to a time opens an interval that extends this many seconds before and after that time.
 const MARGIN_SECONDS: f64 = 0.05;
 
-/// The link targets of a run: its operations, nodes and pages.
+/// The data that is needed to link to a run's operations, nodes and times.
 pub(super) struct Links<'a> {
     history: &'a History,
     /// The run's messages, or `None` if they were not recorded.
     table: Option<&'a MessageTable>,
-    /// For each process, the node that received its requests, if known.
+    /// For each client process in the history, the last node that the process contacted, if known.
     pub node_by_process: BTreeMap<u64, &'a str>,
-    /// The client name of each process, if known.
+    /// For each client process in the history, its name on the network (such as `c3`), if known.
     pub client_by_process: BTreeMap<u64, &'a str>,
 }
 
@@ -35,7 +36,7 @@ impl<'a> Links<'a> {
         }
     }
 
-    /// Returns whether the run has a `messages.html`.
+    /// Returns whether the run's report includes the page `messages.html`.
     pub fn has_messages(&self) -> bool {
         self.table.is_some()
     }
@@ -52,7 +53,7 @@ impl<'a> Links<'a> {
         Some(format!("timeline.html#i{}", invocation.index))
     }
 
-    /// Renders `text` with its operations, nodes and times as links.
+    /// Renders `text` as HTML, and turns each mention of an operation, a node or a time into a link.
     pub fn linkify(&self, text: &str) -> Markup {
         html! { @for part in parts(text) { (self.render_part(part)) } }
     }

@@ -1,4 +1,5 @@
-//! Writes Eddy's report for a run that Maelstrom executed, because Maelstrom's own pages do not show the verdict.
+//! Writes Eddy's HTML report for a run that Maelstrom executed. The report is needed because the HTML pages that
+//! Maelstrom writes do not show the verdict.
 
 use std::fs;
 
@@ -10,17 +11,20 @@ use crate::check::{self, Results, Verdict};
 use crate::history::History;
 use crate::workload::Workload;
 
-/// The names of the files that both Maelstrom and Eddy write. Maelstrom's versions are renamed with the prefix
-/// `maelstrom-`.
+/// The file names that both Maelstrom and Eddy use. Before Eddy writes its files, it adds the prefix `maelstrom-` to
+/// the names of Maelstrom's files.
 const CONFLICTING_FILE_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 
-/// Rechecks the history of a Maelstrom run, and writes the report into the run's directory. Returns the results of that
-/// check (`None` if the run aborted), and a warning for each page that could not be written.
+/// Rechecks the history of a Maelstrom run with Eddy's checker, and writes the report into the run's directory.
+/// `warnings` are the run's warnings, which the report shows.
+///
+/// Returns the checker's results and a list of problems. The results are `None` if the run aborted. The list has one
+/// message for each page of the report that could not be written.
 ///
 /// # Errors
 ///
-/// Returns an error if Maelstrom's own files cannot be renamed or the run's record cannot be read. No page is written
-/// in that case.
+/// Returns an error if Maelstrom's files cannot be renamed, or if the run's record (its stored options) cannot be read.
+/// In either case, no page is written.
 pub fn write_for_maelstrom(
     run: &RunDirectory,
     workload: &dyn Workload,

@@ -1,7 +1,8 @@
-//! Renders the player, a page that contains every message of a run and shows the cluster at any point in time.
+//! Renders the *player*, an HTML page that replays a run. The page contains every message of the run, and can show the
+//! cluster at any point in time.
 //!
-//! The page embeds its data as compressed columns, so it needs only a browser. The JavaScript modules in
-//! `assets/player` draw the cluster, the time bar and the messages.
+//! The page needs no server, because its data is embedded in a compressed, column-oriented format. The JavaScript
+//! modules in `assets/player` draw the cluster, the time bar and the messages.
 
 use eddy_bench::recording::Recording;
 use maud::{Markup, PreEscaped, html};
@@ -20,8 +21,9 @@ const MODULES: [Module; 26] = files! {
         "span.js" "steering.js" "surface.js" "timebar.js" "units.js" "unpack.js";
 };
 
-/// Renders a page that contains the player. `entry_module` is the module that starts the player, `data` is the embedded
-/// data, and `extra_modules` lists the page's additional modules.
+/// Renders a page that contains the player. `data` is the markup that embeds the run's data. `entry_module` names the
+/// JavaScript module that starts the player, and `extra_modules` lists the modules that the page needs in addition to
+/// `MODULES`.
 pub(crate) fn render_player_page(
     title: &str,
     nav: &Markup,

@@ -1,13 +1,13 @@
 //! Writes the reports of a run.
 //!
-//! Each run has a [`RunDirectory`] in the store, the directory in which Eddy saves runs. Besides the history, the
-//! messages and the results, the directory contains the following pages and images. Each file is rendered by one
-//! function.
+//! Eddy saves runs in a directory called the *store*. Each run has its own subdirectory there, a [`RunDirectory`],
+//! which holds the run's history, messages and results. This module adds the following pages and images. Each file is
+//! rendered by one function.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `index.html` | the verdict and its reason, the metrics, the plots, and links to all other files |
-//! | `messages.html` | every message, over time |
+//! | `index.html` | the verdict and its explanation, the metrics, the plots, and links to all other files |
+//! | `messages.html` | the *player*, which animates every message |
 //! | `messages.svg` | the first messages, as a Lamport diagram |
 //! | `timeline.html` | the operations of each process, over time |
 //! | `anomalies.html` | the meaning of each anomaly, with an example |
@@ -76,8 +76,8 @@ struct PageInputs<'a> {
     anomalies: Vec<usize>,
 }
 
-/// Writes a run and its pages to a new directory in the store at `root`, as `eddy test` does. Returns the path of the
-/// run's `index.html`.
+/// Saves a run and its reports in a new subdirectory of `root`, as `eddy test` does. Returns the path of the run's
+/// `index.html`.
 ///
 /// # Errors
 ///
@@ -109,8 +109,11 @@ pub fn write(
     warnings
 }
 
-/// Writes the pages and plots of a run. This is the second half of [`write`], so call [`explain_first_anomaly`] first.
-/// `pending_files` names the files that are being written concurrently, so that the pages can link to them.
+/// Writes the pages and plots of a run, and returns a warning for each problem. This is the second half of [`write`],
+/// so call [`explain_first_anomaly`] first.
+///
+/// `pending_files` names files that the caller is still writing. The pages link to those files even if they do not
+/// exist yet.
 pub fn write_pages(
     directory: &Path,
     summary: &RunSummary<'_>,
@@ -119,8 +122,8 @@ pub fn write_pages(
     pending_files: &[&str],
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    // Only Maelstrom writes the `NET_JOURNAL` directory. For its runs, it has also written the results and the per-key
-    // files, so Eddy skips those.
+    // Only Maelstrom creates the `NET_JOURNAL` directory. If Maelstrom ran the test, it has already written the results
+    // and the checker's detail files, so Eddy does not write them.
     let is_maelstrom_run = directory.join(NET_JOURNAL).is_dir();
     let links = Links::new(summary.history, messages);
     let all_contradictions = results
@@ -206,8 +209,8 @@ pub fn write_pages(
         files.sort_unstable();
         files.dedup();
         if results.is_some() && !is_maelstrom_run {
-            // List these two files although they do not exist yet. They are written last, because they record whether
-            // the other reports were written.
+            // Add the results files to the list, although they do not exist yet. They are written last, because they
+            // record whether the other reports were written.
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
         let page = index::render_page(&inputs, &plots, results.as_deref(), &files);
@@ -217,8 +220,11 @@ pub fn write_pages(
     warnings
 }
 
-/// Builds an explanation of a run's first anomaly from the recorded messages, states and logs, and adds it to the
-/// results. Returns the messages, and a warning if the messages cannot be read.
+/// Explains a run's first anomaly, and adds the explanation to `results`. The explanation uses the recorded messages,
+/// node states and node logs. The messages come from `directory`, or from the in-memory `journal` if the directory has
+/// none.
+///
+/// Returns the messages if they are available, and a warning if reading them failed.
 pub fn explain_first_anomaly(
     directory: &Path,
     history: &History,
@@ -242,8 +248,8 @@ pub fn explain_first_anomaly(
         results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
         results.quote_log(history, &log.unwrap_or_default());
-        // Trace how values traveled between nodes only if the explanation names a cause. If it names none, then either
-        // Eddy could not trace the values, or replaying the run showed that the suspected cause was wrong.
+        // Trace how values traveled between nodes only if the explanation names a cause. Otherwise the routes would be
+        // of no use: either Eddy could not trace the values, or a replay has disproved the suspected cause.
         let has_cause = results
             .diagnosis()
             .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
@@ -257,7 +263,8 @@ pub fn explain_first_anomaly(
     (messages, warnings)
 }
 
-/// Reads the messages of an Eddy or Maelstrom run with the given history. Returns `None` if the run stored no messages.
+/// Reads the messages that Eddy or Maelstrom stored in a run's directory. `history` must be the history of the same
+/// run. Returns `None` if the run stored no messages.
 ///
 /// # Errors
 ///
@@ -293,8 +300,9 @@ fn nodes_with_logs(directory: &Path) -> Vec<String> {
     names.map(str::to_owned).collect()
 }
 
-/// Returns the operations that the explanation and the checker's findings cite. The explanation's operations are listed
-/// in reverse, so that its last operation, which exposes the anomaly, comes first.
+/// Returns the history indexes of the operations that are involved in anomalies, most important first. The operations
+/// from the explanation come first, followed by those from the checker's findings. The explanation ends with the
+/// operation that exposes the anomaly, so its operations are listed in reverse.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
     let cited_operations = results.diagnosis().map(Explanation::operations);
     let cited_operations = cited_operations

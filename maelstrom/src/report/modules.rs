@@ -1,7 +1,8 @@
-//! Embeds JavaScript modules in pages.
+//! Embeds JavaScript modules in the HTML pages of a report.
 //!
-//! A page must work as a single local file, but browsers do not let a local file load other modules. Each page
-//! therefore embeds its modules in an import map. The source files still import each other by ordinary relative paths.
+//! A page must work as a single local file, but browsers do not let a local page load modules from other files. Each
+//! page therefore embeds its modules in an import map. The source files still import each other by ordinary relative
+//! paths.
 
 use std::collections::BTreeMap;
 
@@ -23,12 +24,13 @@ const SHARED_MODULES: [Module; 20] = files! {
 /// The style sheet of the cluster diagram.
 pub(crate) const CLUSTER_STYLE: &str = include_str!("assets/cluster/cluster.css");
 
-/// A tag that appears in every page that uses modules. Pages from earlier versions of Eddy lack it, so its absence
-/// identifies an outdated page.
+/// Every page that uses modules contains this tag. A page without the tag was written by an earlier version of Eddy,
+/// and is outdated.
 pub(super) const IMPORT_MAP_TAG: &str = "<script type=\"importmap\">";
 
 /// Renders the script elements that load `entry_module` and all of its imports. Call this at most once per page, and
-/// put the result at the end. `extra_modules` lists the modules that are available in addition to the shared modules.
+/// put the result at the end of the page. `extra_modules` lists the modules that are available in addition to the
+/// shared modules.
 pub(crate) fn render_scripts(entry_module: &str, extra_modules: &[Module]) -> Markup {
     let available_modules: BTreeMap<&str, &str> = SHARED_MODULES
         .iter()
@@ -63,19 +65,22 @@ pub(crate) fn render_scripts(entry_module: &str, extra_modules: &[Module]) -> Ma
 
 /// Renders a script element that embeds JSON data for the page's modules.
 pub(crate) fn render_json_data(id: &str, data: &Json) -> Markup {
-    // An unescaped `<` could close the element.
+    // Escape `<`, because `</script>` inside the data would close the element.
     let data = data.to_string().replace('<', "\\u003c");
     html! { script id=(id) type="application/json" { (PreEscaped(data)) } }
 }
 
-/// Rewrites relative imports to import map names, because a module in a data URL cannot resolve relative paths. Also
-/// returns the names of the imported files.
+/// Replaces each relative import path with the module's name in the import map. This is necessary because the modules
+/// are embedded as data URLs, which cannot resolve relative paths. Returns the new source and the names of the imported
+/// files.
 fn rewrite_imports(source: &str) -> (String, Vec<&str>) {
     let mut parts = source.split(" from '.");
     let mut text = parts.next().unwrap_or_default().to_owned();
     let mut imported_names = Vec::new();
     for part in parts {
-        let (path, rest) = part.split_once('\'').expect("the path of an import ends");
+        let (path, rest) = part
+            .split_once('\'')
+            .expect("an import path has a closing quote");
         let name = path.rsplit('/').next().unwrap_or(path);
         imported_names.push(name);
         text += &format!(" from 'eddy/{name}'{rest}");

@@ -1,4 +1,4 @@
-//! The parts that all pages share: the head, the style sheet, and the navigation.
+//! The parts that all HTML report pages share: the `<head>` element, the style sheet and the navigation bar.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -27,7 +27,7 @@ pub(crate) fn render(title: &str, style: &str, nav: &Markup, content: &Markup) -
     .into_string()
 }
 
-/// The file name and link text of each page of a run.
+/// The pages of a run's report, as pairs of a file name and a link text.
 const RUN_PAGES: [(&str, &str); 4] = [
     ("index.html", "run"),
     ("messages.html", "player"),
@@ -35,8 +35,8 @@ const RUN_PAGES: [(&str, &str); 4] = [
     ("anomalies.html", "anomalies"),
 ];
 
-/// Renders the navigation links between the pages of a run. The player (`messages.html`), which replays the run's
-/// messages, is linked only if `has_messages` is set.
+/// Renders the navigation bar that links the pages of a run. `current` is the file name of the page that shows the bar.
+/// If `has_messages` is false, the bar omits `messages.html`, the page that plays back the run's messages.
 pub(super) fn nav(current: &str, has_messages: bool) -> Markup {
     let exists = |(file, _): &(&str, &str)| has_messages || *file != "messages.html";
     html! {
@@ -49,12 +49,12 @@ pub(super) fn nav(current: &str, has_messages: bool) -> Markup {
     }
 }
 
-/// Returns the link to the list of runs.
+/// Renders a navigation bar whose only link leads to the list of runs.
 pub(super) fn home_link() -> Markup {
     html! { nav { a href="/" { "all runs" } } }
 }
 
-/// Percent-encodes the characters that are special in URLs.
+/// Percent-encodes a path for use in a URL. Slashes are left unchanged.
 pub(super) fn percent_encode(name: &str) -> String {
     let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/+".contains(&byte);
     let encode = |byte: u8| {
@@ -67,7 +67,8 @@ pub(super) fn percent_encode(name: &str) -> String {
     name.bytes().map(encode).collect()
 }
 
-/// The badge text for a run whose verdict is valid, although a warning proves a bug.
+/// The badge text for a special case: the run's history is valid, but one of the run's warnings proves that the program
+/// has a bug.
 pub(super) const VALID_WITH_BUG: &str = "valid, but has a bug";
 
 /// Renders a run's outcome as a colored badge.
@@ -75,6 +76,7 @@ pub(super) fn badge(outcome: &str) -> Markup {
     let class = match outcome {
         "valid" | "invalid" | "unknown" | "running" => outcome,
         VALID_WITH_BUG => "invalid",
+        // The CSS class for an aborted run.
         _ => "broke-off",
     };
     html! { span class={ "verdict " (class) } { (outcome) } }

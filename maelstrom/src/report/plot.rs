@@ -1,8 +1,8 @@
 //! Draws plots with axes, a grid, a legend and shaded fault intervals.
 //!
-//! Each series becomes one SVG path. Overlapping points are drawn once, so a plot's file size is bounded by its area,
-//! regardless of the length of the run. The scales are stored as SVG attributes, so that the page can compute the value
-//! under the mouse pointer.
+//! Each data series becomes one SVG path. Overlapping points are drawn only once, so the file size depends on the
+//! plot's area in pixels, not on the length of the run. The axis scales are stored as SVG attributes, so that a script
+//! in the page can compute the value under the mouse pointer.
 
 mod scale;
 
@@ -24,18 +24,18 @@ const RIGHT: f64 = 812.0;
 const TOP: f64 = 46.0;
 const BOTTOM: f64 = 388.0;
 
-/// The cell size of the grid that is used to detect overlapping points, in pixels. A series draws at most one point per
-/// cell.
+/// Overlapping points are detected with an invisible grid: each series draws at most one point per cell. This is the
+/// width and height of a cell, in pixels.
 const GRID_CELL_SIZE: f64 = 2.0;
 
-/// The SVG path data of the small arrow that marks an event, relative to the top edge of the plot area.
+/// The SVG path data for the small arrow that marks an event. The path starts at the top edge of the plot area.
 const EVENT_MARKER: &str = "v13m-3.5-4l3.5 4l3.5-4";
 
 const LEGEND_X: f64 = RIGHT + 22.0;
 const LEGEND_LINE_HEIGHT: f64 = 19.0;
 
-/// The point shapes, each as a CSS class and path data relative to the center. The first shape is a dot, drawn as a
-/// zero-length line with a round cap.
+/// The shapes of the point markers. Each shape is a CSS class and SVG path data that starts at the point's center. The
+/// first shape is a dot, drawn as a zero-length line with a round cap.
 const POINT_SHAPES: [(&str, &str); 6] = [
     ("dots", "h0"),
     ("marks", "m-2.5-2.5h5v5h-5z"),
@@ -57,16 +57,17 @@ pub(super) struct Series {
     pub name: String,
     /// The CSS color.
     pub color: &'static str,
-    /// The index of the point shape. Shapes repeat after the sixth. For a curve, which has no point markers, 0 selects
-    /// a solid line and any other value a dashed line.
+    /// The index of the marker shape in `POINT_SHAPES`, modulo the number of shapes. `draw_curve` draws no markers, and
+    /// uses this field as the line style instead: 0 is solid, and any other value is dashed.
     pub shape_index: usize,
     /// The points, in the units of the axes.
     pub points: Vec<(f64, f64)>,
-    /// The history index of each point's operation. Empty if the points are not operations.
+    /// For each point, the history index of the operation that it represents. Empty if the points do not represent
+    /// operations.
     pub operations: Vec<usize>,
 }
 
-/// An axis label, including the unit, and the axis scale.
+/// The label of an axis (including its unit), and the scale of that axis.
 pub(super) type Axis<'a> = (&'a str, Scale);
 
 /// A plot under construction.
@@ -74,12 +75,15 @@ pub(super) struct Plot {
     svg: Svg,
     x: Scale,
     y: Scale,
+    /// The top edge of the plot area, in pixels. It is `TOP` plus the plot's top margin.
     top: f64,
+    /// The vertical position of the next legend entry, in pixels.
     legend_y: f64,
 }
 
 impl Plot {
-    /// Creates a plot whose x-axis is the time from 0 to `end`, and shades the fault intervals.
+    /// Creates a plot whose x-axis is the time from 0 to `end`, and shades the fault intervals. `label` and `y` are the
+    /// label and the scale of the y-axis.
     pub fn over_time(
         title: &str,
         label: &str,
@@ -152,7 +156,7 @@ impl Plot {
         self.draw_points(series);
     }
 
-    /// Draws a continuous line, and marks its nonzero points.
+    /// Draws a continuous line through the points, and adds a marker at each point whose y value is above zero.
     pub fn draw_counts(&mut self, series: &Series) {
         self.draw_path(series, "course", &self.line_path(&series.points, false), "");
         let nonzero_points = series.points.iter().copied().filter(|(_, y)| *y > 0.0);
@@ -162,7 +166,8 @@ impl Plot {
         });
     }
 
-    /// Draws a line without point markers. If `stepped` is set, each value is held until the next point.
+    /// Draws a line without point markers. If `stepped` is true, the line is a staircase that keeps each value until
+    /// the next point.
     pub fn draw_curve(&mut self, series: &Series, stepped: bool) {
         let path = self.line_path(&series.points, stepped);
         let class = ["course", "course dashed"][series.shape_index.min(1)];
@@ -182,8 +187,8 @@ impl Plot {
         area.with("fill", series.color).with("d", path).empty();
     }
 
-    /// Draws a box plot in the given row of the top margin that `with_axes` reserved. `quantiles` holds the minimum,
-    /// the three quartiles and the maximum.
+    /// Draws a horizontal box plot in the top margin that `with_axes` reserved. The margin can hold several box plots,
+    /// and `row` selects the position. `quantiles` holds the minimum, the three quartiles and the maximum.
     pub fn draw_box_plot(&mut self, color: &str, row: usize, quantiles: [f64; 5]) {
         let y = TOP + 12.0 + 20.0 * row as f64;
         let [min, lower_quartile, median, upper_quartile, max] =
@@ -210,8 +215,9 @@ impl Plot {
             .close_with_children(|svg| svg.add_tooltip(&text));
     }
 
-    /// Marks an event with a small arrow and a tooltip at the top edge. A full-height line is not used, because many
-    /// such lines would hide the curves.
+    /// Marks an event with a small arrow at the top edge of the plot area. Full-height lines would hide the curves when
+    /// there are many events. `label` is the arrow's tooltip. If `operation` is a history index, the arrow links to
+    /// that operation in the timeline.
     pub fn mark_event(&mut self, at: Duration, label: &str, operation: Option<usize>) {
         let (x, _) = self.to_pixels((at.as_secs_f64(), 0.0));
         let top = self.top;
@@ -306,7 +312,8 @@ impl Plot {
         self.legend_y += LEGEND_LINE_HEIGHT;
     }
 
-    /// Shades the fault intervals. Each kind of fault has its own strip, so that faults do not hide each other.
+    /// Shades the fault intervals. Each kind of fault has its own horizontal strip, so that simultaneous faults do not
+    /// hide each other.
     fn shade_faults(&mut self, faults: &[FaultInterval]) {
         let mut kinds: Vec<&str> = faults.iter().map(|fault| &*fault.name).collect();
         kinds.dedup();

@@ -1,4 +1,5 @@
-//! Plots completed operations per second, by function and outcome.
+//! Plots throughput: the completed operations per second. There is one line for each combination of function (such as
+//! `read`) and outcome (such as `ok`).
 
 use std::time::Duration;
 
@@ -7,11 +8,11 @@ use eddy_bench::trace::{FaultInterval, Timing};
 use super::latency::{Timings, window_seconds};
 use super::plot::{Plot, Scale, Series};
 
-/// The length of the time windows over which Maelstrom averages throughput. Eddy uses the same length for long runs,
-/// and shorter windows for short runs.
+/// The usual length of the time windows over which throughput is averaged. Maelstrom always uses this length. Eddy uses
+/// shorter windows for short runs, and longer windows for very long runs.
 const MAX_WINDOW_SECONDS: f64 = 10.0;
 
-/// Draws the completions per second in each window.
+/// Draws the throughput over time, and returns the plot as SVG.
 pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     let window_secs = window_seconds(timings, MAX_WINDOW_SECONDS);
     let series = timings.by_outcome().map(|(series, series_timings)| Series {
@@ -31,7 +32,8 @@ pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
     plot.finish()
 }
 
-/// Returns the midpoint and the completions per second of each window, including empty windows.
+/// Returns one point per window, including empty windows. A point consists of the window's midpoint in seconds and its
+/// completions per second.
 fn rates(timings: &[&Timing], window_secs: f64, end: Duration) -> Vec<(f64, f64)> {
     let last_window = (end.as_secs_f64() / window_secs) as usize;
     let mut counts = vec![0u64; last_window + 1];

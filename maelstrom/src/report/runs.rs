@@ -1,4 +1,4 @@
-//! Finds the runs in a store, the directory in which Eddy saves runs as `WORKLOAD/TIME`.
+//! Finds the runs in a store. A *store* is the directory where Eddy saves runs, each in a subdirectory `WORKLOAD/TIME`.
 
 use std::path::{Path, PathBuf};
 
@@ -8,8 +8,9 @@ use walkdir::{DirEntry, WalkDir};
 use super::RunDirectory;
 
 /// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns an empty list if `store` is
-/// itself a run. Otherwise, that run's per-key result directories would be mistaken for runs.
+/// itself the directory of a run.
 pub fn find_runs(store: &Path) -> Vec<PathBuf> {
+    // A run can have a subdirectory with the results for each key. The search below would mistake these for runs.
     if is_run(store) {
         return Vec::new();
     }
@@ -23,8 +24,9 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
         .collect();
     // A directory's name is the run's start time.
     runs.sort_by(|a, b| b.file_name().cmp(&a.file_name()));
-    // If a store was copied, the `latest` symlink may have become a duplicate of some run. Its name would then sort as
-    // the newest run, so drop such copies. Keep them only if the store has no other runs.
+    // Copying a store can turn the `latest` symlink into a real directory that duplicates a run. The name `latest`
+    // sorts after every timestamp, so the duplicate would appear to be the newest run. Drop such duplicates if the
+    // store has any other run.
     if !runs.iter().all(|run| is_copied_link(run)) {
         runs.retain(|run| !is_copied_link(run));
     }

@@ -1,8 +1,8 @@
 //! Renders the timeline, which shows the operations of each process in a separate column.
 //!
-//! Time runs downward, with a row for each invocation and each completion. Concurrent operations therefore overlap on
-//! the page, and no operation is too short to see. The page embeds the data of every operation, but creates elements
-//! only for the visible operations.
+//! Time runs downward, but not to scale: each invocation and each completion gets one row. Concurrent operations
+//! therefore appear side by side, and even the shortest operation is visible. The page embeds the data of every
+//! operation, but creates DOM elements only for the operations that are scrolled into view.
 
 use eddy_bench::recording::{Timeline, fault_to_json, operation_columns};
 use eddy_bench::trace::FaultInterval;
@@ -15,14 +15,15 @@ use crate::history::History;
 
 const STYLE: &str = include_str!("assets/timeline/timeline.css");
 
-/// The timeline's JavaScript modules. The last two, which format numbers and unpack data, are shared with the message
-/// player (`messages.html`).
+/// The timeline's JavaScript modules. The modules in `assets/player` are shared with `messages.html`, the page that
+/// plays back a run's messages.
 const MODULES: [Module; 4] = files! {
     "assets/timeline": "rows.js" "timeline.js";
     "assets/player": "units.js" "unpack.js";
 };
 
-/// Renders the timeline of a history. `anomalies` lists the indexes of the operations to highlight.
+/// Renders the timeline of a history. `anomaly_indexes` holds the history indexes of the operations that show an
+/// anomaly. The page highlights these operations.
 pub(super) fn render_page(
     workload: &str,
     history: &History,
@@ -31,12 +32,15 @@ pub(super) fn render_page(
     links: &Links<'_>,
 ) -> String {
     let highlighted = anomalies.iter().copied().collect();
+    // The timeline does not use the column of client positions, so fill that column with -1.
     let (operations, functions) = operation_columns(workload, history, highlighted, &|_| -1);
     let data = Timeline {
         operations,
         functions,
         faults: faults.iter().map(fault_to_json).collect(),
         anomalies,
+        // The label for each outcome code. The last code is for operations that never completed, and these are also
+        // labeled `info`.
         outcomes: ["ok", "info", "fail", "info"],
         messages: links.has_messages(),
         nodes: &links.node_by_process,

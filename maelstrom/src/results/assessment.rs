@@ -1,8 +1,8 @@
 //! Decides whether a set of runs shows that a program solves a challenge. Solving a challenge requires more than a
 //! valid verdict.
 //!
-//! A suite is a named test of one program, with targets for its metrics. A target is either a limit, which Fly.io sets,
-//! or a goal, which the suite's author sets. Only limits affect the assessment.
+//! A *suite* is a named test configuration for one program. It sets *targets* for metrics such as latency. A target is
+//! either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets. Only limits affect the assessment.
 
 use std::slice;
 
@@ -13,8 +13,8 @@ use super::targets::missed_targets;
 use super::{Load, Metric, Outcome, RunResult};
 use crate::suite::Suite;
 
-/// A swarm (a search over many randomized runs) is inconclusive if fewer than 1 in `RUNS_PER_VERDICT_MAX` of its runs
-/// have a verdict.
+/// At least one in this many runs must have a verdict. Otherwise the assessment is inconclusive. This matters for a
+/// swarm (a search over many randomized runs), in which some runs may end without a verdict.
 const RUNS_PER_VERDICT_MAX: usize = 4;
 
 /// The conclusion that a set of runs supports about a program.
@@ -57,6 +57,7 @@ impl Assessment {
             .filter(|run| run.outcome() == Outcome::Passed)
             .count();
         if passed_count * RUNS_PER_VERDICT_MAX < runs.len() {
+            // If Maelstrom's checker crashed on a history that Eddy accepts, report that as the reason.
             let unchecked_run = runs.iter().find(|run| run.is_valid_in_eddy);
             if let Some(Outcome::Inconclusive(reason)) = unchecked_run.map(RunResult::outcome) {
                 return Assessment::Inconclusive(reason);
@@ -66,8 +67,8 @@ impl Assessment {
                 "Only {passed_count} of {runs} had a verdict."
             ));
         }
-        // A challenge with partitions tests partition tolerance, so it counts as solved only if a partition affected at
-        // least one run.
+        // A challenge with partitions counts as solved only if a partition dropped a message in at least one run. A run
+        // in which the partitions dropped nothing has the `UntestedFault` warning.
         let is_untested = |run: &RunResult| run.warning(WarningKind::UntestedFault).is_some();
         if suite.challenge.is_some() && !runs.is_empty() && runs.iter().all(is_untested) {
             let reason = "No partition dropped a message, so more seeds are needed";
@@ -85,7 +86,7 @@ impl Assessment {
         }
     }
 
-    /// Returns the reason why the test does not count as solved, or `None` if it is solved.
+    /// Returns the reason for the assessment, or `None` if the assessment is `Solved`.
     pub fn reason(&self) -> Option<&str> {
         match self {
             Assessment::Solved => None,
@@ -94,10 +95,12 @@ impl Assessment {
     }
 }
 
-/// Returns whether machine overload excuses the missed limits. That requires three things: the program is one of this
-/// repository's solutions, it misses only latency limits, and it misses them only in runs on an overloaded machine.
-/// Simulated tests already show that this repository's solutions are fast enough. There is no such evidence for other
-/// programs, so overload does not excuse them.
+/// Returns whether the runs missed a limit only because the machine was overloaded. Three conditions must hold: the
+/// program is one of this repository's solutions, it misses only latency limits, and it misses them only in runs on an
+/// overloaded machine.
+///
+/// Only this repository's solutions qualify, because simulated tests already show that they are fast enough. There is
+/// no such evidence for other programs.
 pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool {
     let mut non_latency_limits = suite.limits.clone();
     non_latency_limits.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));

@@ -23,7 +23,7 @@ impl Bench {
         }
     }
 
-    /// Returns a phrase that describes the harness in a sentence, such as `in simulation`.
+    /// Returns a phrase that says where a test ran, such as `in simulation`.
     pub fn phrase(self) -> &'static str {
         match self {
             Bench::Simulated => "in simulation",

@@ -8,7 +8,7 @@ use std::process::Command;
 use eddy_bench::text::counted;
 use serde::{Deserialize, Serialize};
 
-/// The name of the file that stores the load at the end of a real-time run.
+/// The name of the file that stores the load average. The load is measured at the end of a real-time run.
 const FILE_NAME: &str = "load.json";
 
 /// A machine's load average and core count.
@@ -47,7 +47,7 @@ impl Load {
         );
     }
 
-    /// Returns whether threads had to wait for a core.
+    /// Returns whether there were more runnable threads than cores, on average.
     pub fn is_overloaded(self) -> bool {
         self.average > self.cores as f64
     }

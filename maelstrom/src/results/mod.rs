@@ -1,9 +1,11 @@
 //! The results of runs, and the assessment of a program based on those results.
 //!
-//! Every run, on any harness, produces a [`RunResult`] with an [`Outcome`]. [`Assessment::from_runs`] is the only function
-//! that decides whether a set of runs solves a challenge. A suite is a named test of one program, with targets for its
-//! metrics. A [`SuiteResult`] holds the runs of one suite, and also checks the suite's goals. Goals are this project's
-//! own performance targets, in addition to the limits that Fly.io sets.
+//! Every run, on Eddy or on Maelstrom, produces a [`RunResult`] with an [`Outcome`]. [`Assessment::from_runs`] decides
+//! from a program's runs whether the program solves a challenge. No other function makes that decision.
+//!
+//! A *suite* is a named test of one program, with targets for its metrics. A target is either a *limit*, which Fly.io
+//! sets for its challenge, or a *goal*, which the suite's author sets. A [`SuiteResult`] holds the runs of one suite.
+//! It checks the goals as well as the limits.
 
 mod assessment;
 mod bench;

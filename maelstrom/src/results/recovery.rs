@@ -1,5 +1,6 @@
-//! Uses the recovery check to classify a run as slow, stuck, or having lost values. The recovery check tests whether a
-//! cluster returns to full service after its faults end.
+//! Derives a run's outcome from the *recovery check*, which tests whether a cluster returns to full service after its
+//! faults end. The check can find that the cluster is slow, is stuck, or has lost values. It reports each finding as a
+//! `Warning`, whose field `first` describes the first occurrence.
 
 use eddy_bench::runner::{RecoveryStatus, WarningKind};
 
@@ -7,8 +8,8 @@ use super::run::first_statement;
 use super::{Outcome, RunResult};
 use crate::check::Verdict;
 
-/// The anomalies that only indicate that values were missing from the final reads. They apply to the set, counter and
-/// `kafka` workloads, respectively.
+/// The anomalies that a checker reports when values are merely missing from the final reads. Set workloads report
+/// `lost`, counter workloads report `wrong-sum`, and the `kafka` workload reports `unseen`.
 const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
 impl RunResult {
@@ -24,14 +25,13 @@ impl RunResult {
         !self.anomalies.is_empty() && self.anomalies.iter().all(is_missing_value)
     }
 
-    /// Returns the outcome of a run that has a verdict, based on the recovery check. Returns `None` if the recovery
-    /// check found nothing that changes or explains the verdict.
+    /// Returns the run's outcome according to the recovery check. The run must have a verdict. Returns `None` if the
+    /// recovery check found nothing that changes or explains that verdict.
     pub(super) fn recovery_outcome(&self) -> Option<Outcome> {
         if self.has_only_late_values() {
-            // `may_lack_verdict` is set for the runs of a swarm (a search over many randomized runs). In a swarm, late
-            // values are not a failure. No challenge sets a deadline for the cluster sizes and latencies that a swarm
-            // chooses.
             if self.may_lack_verdict {
+                // The run is part of a *swarm*, a search over many randomized runs. A swarm varies the cluster size and
+                // the latency, so no fixed deadline for convergence applies. Late values are therefore not a failure.
                 return Some(Outcome::Passed);
             }
             let evidence = &self.warning(WarningKind::LateValues)?.first;
@@ -54,8 +54,8 @@ impl RunResult {
                 let cause = cause.trim_end_matches('.');
                 format!("Invalid: {cause}. {status_label}: {evidence}")
             }
-            // A swarm injects so many faults that a lack of successful requests is not a bug by itself. The reason
-            // therefore starts with the recovery status, which does prove a bug.
+            // Here the checker's only complaint is that too few requests succeeded. In a swarm, which injects many
+            // faults, that alone is not a bug. The recovery status does prove a bug, so it comes first in the reason.
             Some(cause) if self.may_lack_verdict && !self.has_anomaly() => {
                 format!(
                     "{status_label}: {evidence}. Verdict {}: {cause}",
@@ -76,6 +76,7 @@ mod tests {
     use crate::results::{RunTermination, SuiteResult};
 
     fn run_with_warning(anomalies: &[&str], kind: WarningKind, is_in_swarm: bool) -> RunResult {
+        // Start from an arbitrary valid run.
         let mut run = SuiteResult::example_3d(&[1.0]).runs.remove(0);
         if let RunTermination::Checked(metrics) = &mut run.termination
             && !anomalies.is_empty()
@@ -117,6 +118,7 @@ mod tests {
         use WarningKind::{LostValues, Stuck};
         for (anomalies, kind, reason) in [
             (&[][..], Stuck, "Stuck, although the run is valid: evidence"),
+            // `stats` means only that too few requests succeeded.
             (
                 &["stats"],
                 Stuck,

@@ -1,10 +1,13 @@
-//! Reference results from simulated runs of this repository's programs. The results are embedded in Eddy because the
-//! programs may not be installed.
+//! Reference results, which record how this repository's own node programs perform in simulated runs. The results are
+//! embedded in Eddy because the programs may not be installed.
 //!
 //! `make reference` generates `reference.json`, and a test checks that the file matches the programs' actual results.
 //!
 //! Each challenge has a lesson, which builds up a solution in *steps*. Every step is a program. The final solution
 //! comes in two versions: a short *one-file* solution, and a more robust *hardened* solution.
+//!
+//! A *suite*, such as challenge 3d, is a named test with fixed options. A *ranking* compares several programs on one
+//! test.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,16 +21,16 @@ use crate::suite::{ONE_FILE_ARGS, Suite, selects_step};
 
 const REFERENCE_JSON: &str = include_str!("../../reference.json");
 
-/// The results of one of our programs in one official test.
+/// The results of one of our programs in the official test of a challenge.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Reference {
     /// The challenges that use this test. For example, 3d and 3e share the same test.
     pub challenges: Vec<String>,
     /// The name of the lesson step that the program implements.
     pub name: String,
-    /// The command-line arguments that select the step. The final solution takes no `--strategy` argument.
+    /// The command-line arguments that select the step. The hardened solution needs no `--strategy` argument.
     pub args: Vec<String>,
-    /// One run for each seed that `eddy scorecard` and the ranking (a comparison of several programs on one test) use.
+    /// One run per seed. The seeds are the same ones that `eddy scorecard` and the ranking use.
     pub runs: Vec<ReferenceRun>,
 }
 
@@ -36,7 +39,7 @@ pub struct Reference {
 #[serde(rename_all = "kebab-case")]
 pub struct ReferenceRun {
     seed: Option<u64>,
-    /// Whether the verdict is valid and no warning shows that the program is wrong.
+    /// Whether the program behaved correctly. This is false if the verdict or a warning reveals a bug.
     correct: bool,
     ok_fraction: Option<f64>,
     msgs_per_op: Option<f64>,
@@ -45,8 +48,8 @@ pub struct ReferenceRun {
 }
 
 impl Reference {
-    /// Returns the results of all our programs in a suite's test, in the order in which the lesson presents the
-    /// programs.
+    /// Returns the results of all our programs for `suite`. The programs are in the order in which the lesson presents
+    /// them.
     pub fn for_suite(suite: &Suite) -> Vec<Reference> {
         let mut references: Vec<Reference> = serde_json::from_str(REFERENCE_JSON)
             .expect("reference.json is generated from this type");
@@ -54,8 +57,8 @@ impl Reference {
         references
     }
 
-    /// Returns the suite that `name` selects for a ranking, along with any other suites that run the same test, such as
-    /// 3d and 3e.
+    /// Returns the suites for the ranking called `name`: the suite that `name` selects, and any other suite that runs
+    /// the same test. For example, 3d also selects 3e.
     pub(crate) fn ranked_suites(name: &str) -> Result<Vec<Suite>> {
         let mut rankable_suites = Suite::named("all")?;
         rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 1);
@@ -87,7 +90,7 @@ impl Reference {
         self.args == ONE_FILE_ARGS
     }
 
-    /// Converts the runs of the first `seed_count` seeds to a result for `suite`.
+    /// Converts the first `seed_count` runs to a result for `suite`.
     pub(crate) fn to_result(&self, suite: &Suite, seed_count: usize) -> SuiteResult {
         let runs = self.runs.iter().take(seed_count).map(|run| RunResult {
             seed: run.seed,
@@ -98,7 +101,7 @@ impl Reference {
 }
 
 impl ReferenceRun {
-    /// Extracts from a run the metrics that the scorecard and the ranking show.
+    /// Extracts the metrics that `eddy scorecard` and the ranking show.
     pub(crate) fn from_result(run: &RunResult) -> ReferenceRun {
         let value = |metric: Metric| {
             let value = run.metrics()?.values.get(&metric)?;

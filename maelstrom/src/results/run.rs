@@ -1,6 +1,7 @@
 //! The result of one run, excluding its history and its messages.
 //!
-//! A *swarm* is a search for bugs over many short runs, each with a random cluster and random faults.
+//! A *swarm* is a search for bugs over many short runs, each with a random cluster and random faults. The *store* is
+//! the directory in which runs are saved.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -13,37 +14,39 @@ use super::{Load, Metrics};
 use crate::check::{VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 
-/// The maximum length of the text quoted in a failure reason, in characters. Eddy's own messages are shorter, so only
-/// node output is ever truncated.
+/// The maximum length, in characters, of the excerpt that `first_statement` returns. Eddy's own messages are shorter
+/// than this, so only a node's output is ever truncated.
 const QUOTE_CHARS_MAX: usize = 600;
 
-/// The names of the failures that only indicate that too few operations succeeded. Either no operation of some type
-/// succeeded, or no `kafka` send succeeded.
+/// The checker failures that indicate too few successful operations, rather than incorrect behavior. `stats` means that
+/// some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.
 const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-graph"];
 
 /// The result of one run on Eddy or Maelstrom. The result may come from a run that just finished, from the store, or
-/// from the built-in reference results.
+/// from the reference results that are built into Eddy.
 #[derive(Clone, Debug, Default)]
 pub struct RunResult {
     /// The seed, or `None` for a Maelstrom run.
     pub seed: Option<u64>,
     /// How the run ended.
     pub termination: RunTermination,
-    /// The reason why the verdict is not valid, or why there is no verdict.
+    /// Explains an invalid or unknown verdict, or why the run has no verdict.
     pub explanation: Option<String>,
-    /// A heading and the last log lines of the nodes involved in a failure. Empty unless the run is stored.
+    /// The last log lines of the nodes that were involved in a failure, preceded by a heading. Only stored runs have
+    /// these lines.
     pub log_lines: Vec<String>,
     /// The names of the anomalies that the checkers found in an invalid run.
     pub anomalies: BTreeSet<String>,
     /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
-    /// The warnings that make a valid run fail under `--deny-warnings`, one per line.
+    /// The text of the warnings that `--deny-warnings` treats as errors, one warning per line. They fail an otherwise
+    /// valid run.
     pub denied_warnings: Option<String>,
-    /// Whether the run is part of a swarm. A swarm's faults are so frequent that even correct nodes may answer too few
-    /// requests for a verdict.
+    /// Whether the run is excused if too few operations succeed for a verdict. This is true for the runs of a swarm,
+    /// whose faults are so frequent that even correct nodes may answer too few requests.
     pub may_lack_verdict: bool,
-    /// Whether the verdict is unknown only because Maelstrom's checker crashes on the history, although Eddy's checker
-    /// accepts the history.
+    /// Whether the verdict is unknown only because Maelstrom's checker crashes on a history that Eddy's checker
+    /// accepts.
     pub is_valid_in_eddy: bool,
     /// The number of operations that clients invoked, or 0 if unknown.
     pub operations: usize,
@@ -56,7 +59,7 @@ pub struct RunResult {
     pub replay_command: Option<String>,
     /// The directory of the run, if it is stored.
     pub directory: Option<PathBuf>,
-    /// The load of the machine at the end of a real-time run.
+    /// The machine's load average at the end of a real-time run.
     pub load: Option<Load>,
 }
 
@@ -72,21 +75,25 @@ pub enum RunTermination {
     NotSimulated,
     /// The harness could not complete the run, for example because the store is not writable.
     HarnessError,
-    /// The run is discarded, because it did not pass and the machine stalled while it ran. This applies only to the
-    /// real-time runs of a swarm.
+    /// The run did not pass, but the machine stalled during the run, so the result is discarded. This applies only to
+    /// the real-time runs of a swarm.
     Overloaded,
 }
 
 /// The conclusion that one run supports about a program. Every variant except `Passed` contains a one-line reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// No warning proves a bug, and the verdict is valid. A run in a swarm also passes if its only problem is that
-    /// values arrived late.
+    /// The verdict is valid, and none of the warnings proves a bug. A run in a swarm also passes if its only problem is
+    /// that some values reached a node after the final reads.
     Passed,
-    /// The verdict is not valid, a node crashed, or a warning proves a bug.
+    /// The verdict is not valid, a node crashed, or one of the warnings proves a bug.
     Bug(String),
-    /// The run proves nothing, for one of three reasons: too few requests succeeded under a swarm's faults, Maelstrom's
-    /// checker crashes on a valid history, or the simulator could not run the program.
+    /// The run proves nothing. The possible causes are:
+    ///
+    /// - Too few requests succeeded under a swarm's faults.
+    /// - Maelstrom's checker crashes on a valid history.
+    /// - The simulator could not run the program.
+    /// - The machine stalled during the run.
     Inconclusive(String),
     /// The harness failed. This does not mean that the program is incorrect.
     HarnessError(String),
@@ -111,7 +118,7 @@ impl RunResult {
         }
     }
 
-    /// Returns the metrics, unless the run ended without a verdict.
+    /// Returns the metrics, or `None` if the run ended without a verdict.
     pub fn metrics(&self) -> Option<&Metrics> {
         match &self.termination {
             RunTermination::Checked(metrics) => Some(metrics),
@@ -134,14 +141,14 @@ impl RunResult {
         self.verdict().map_or("aborted", Verdict::name)
     }
 
-    /// Returns whether the run fails the Maelstrom-compatible command `eddy test -w WORKLOAD`. As on Maelstrom, a run
-    /// fails if its verdict is not valid. Warnings fail it only under `--deny-warnings`.
+    /// Returns whether the Maelstrom-compatible command `eddy test -w WORKLOAD` reports this run as failed. As on
+    /// Maelstrom, a run fails if its verdict is not valid. Under `--deny-warnings`, warnings also cause a failure.
     pub fn has_failed(&self) -> bool {
         self.verdict() != Some(Verdict::Valid) || self.denied_warnings.is_some()
     }
 
-    /// Returns the reasons why the run [failed](RunResult::has_failed). These are the names of its anomalies if there
-    /// are any, and otherwise its status or the word `warnings`.
+    /// Returns short labels for the ways in which the run [failed](RunResult::has_failed). If the run has anomalies,
+    /// the labels are their names. Otherwise the only label is `warnings` (for denied warnings) or the run's status.
     pub fn failure_kinds(&self) -> BTreeSet<String> {
         if !self.anomalies.is_empty() || !self.has_failed() {
             return self.anomalies.clone();
@@ -154,13 +161,13 @@ impl RunResult {
         BTreeSet::from([kind.to_owned()])
     }
 
-    /// Returns whether a checker found a problem other than too few successful operations.
+    /// Returns whether a checker found incorrect behavior. Having too few successful operations does not count.
     pub fn has_anomaly(&self) -> bool {
         let is_anomaly = |name: &String| !INSUFFICIENT_EVIDENCE_FAILURES.contains(&name.as_str());
         self.anomalies.iter().any(is_anomaly)
     }
 
-    /// Returns the first warning that proves a bug.
+    /// Returns the first warning that is proof of a bug, such as a warning about two leaders.
     pub fn bug_warning(&self) -> Option<&Warning> {
         self.warnings
             .iter()
@@ -201,6 +208,7 @@ impl RunResult {
         if let Some(outcome) = self.recovery_outcome() {
             return outcome;
         }
+        // `first` describes the first occurrence of the problem.
         let bug = self.bug_warning().map(|bug| &*bug.first);
         let (headline, detail) = match (verdict, bug, self.denied_warnings.as_deref()) {
             (Verdict::Valid, None, None) => return Outcome::Passed,
@@ -239,7 +247,8 @@ impl RunResult {
     }
 }
 
-/// Returns whether the only problem in a run's results is that Maelstrom's checker crashes on the history.
+/// Returns whether a run's results have only one problem: Maelstrom's checker crashes on a history that Eddy's checker
+/// accepts.
 pub fn is_valid_in_eddy(results: &Value) -> bool {
     let is_accepted_by_eddy =
         |section: &Value| section.get(VALID_IN_EDDY) == Some(&Value::Bool(true));
@@ -254,8 +263,8 @@ pub fn is_valid_in_eddy(results: &Value) -> bool {
         && sections.all(|(_, section)| is_valid(section) || is_accepted_by_eddy(section))
 }
 
-/// Returns the first problem that an explanation reports. The result consists of one line and its indented continuation
-/// lines.
+/// Returns the first problem that an explanation reports. A problem takes up one line and any indented lines that
+/// follow, and the result joins them into a single line.
 pub fn first_statement(explanation: &str) -> Option<String> {
     let mut lines = explanation
         .lines()

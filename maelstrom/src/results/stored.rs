@@ -1,4 +1,4 @@
-//! Reads the results of stored Eddy and Maelstrom runs.
+//! Reads the stored results of runs that Eddy or Maelstrom performed.
 
 use std::path::Path;
 
@@ -13,17 +13,17 @@ use crate::edn::Value;
 use crate::history::History;
 use crate::workload::{Settings, Workloads};
 
-/// A run that was read from the store, the directory in which Eddy saves runs. A field whose data cannot be read is
-/// `None` or empty.
+/// A run that was read from the *store*, the directory in which Eddy saves runs. If the data for a field cannot be
+/// read, that field is `None` or empty.
 #[derive(Clone, Debug, Default)]
 pub struct StoredRun {
     /// The parameters of the run.
     pub record: Option<RunRecord>,
-    /// The name of the workload's directory.
+    /// The name of the workload, taken from the name of the run's parent directory.
     pub workload: String,
     /// The node program and its arguments, as the user would type them. Empty if unknown.
     pub program: String,
-    /// The number of operations that the checkers counted.
+    /// The number of operations, according to the run's stored results.
     pub operations: Option<u64>,
     /// Whether the run is still in progress.
     pub is_running: bool,
@@ -34,13 +34,13 @@ pub struct StoredRun {
 }
 
 impl StoredRun {
-    /// Reads a run without its history, which is fast. The result lacks request latencies, but none of Fly.io's limits
-    /// applies to those.
+    /// Reads a run quickly, by skipping its history. The result then has no request latencies. The run can still be
+    /// checked against the limits of Fly.io's challenges, because those limits do not involve request latencies.
     pub fn read(directory: &RunDirectory) -> StoredRun {
         StoredRun::with_history(directory, &History::default())
     }
 
-    /// Reads a run with all metrics, given its history.
+    /// Reads a run, and uses `history` to compute the metrics that `read` omits.
     pub fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
         let (state, results) = (directory.state(), directory.results_edn());
         let record = directory.record().ok().flatten();
@@ -75,7 +75,8 @@ impl StoredRun {
         }
     }
 
-    /// Returns how the run ended: its verdict, `aborted`, `running` or `died`.
+    /// Returns the run's status, which is its verdict if it has one. Otherwise the status is `aborted`, `running` or
+    /// `died` (the process was killed before it wrote any results).
     pub fn status(&self) -> &'static str {
         match &self.result {
             Some(result) => result.status(),
@@ -98,8 +99,8 @@ impl StoredRun {
         self.result.as_ref()?.metrics()?.values.get(metric).copied()
     }
 
-    /// Returns a one-line reason why the verdict is not valid. For a valid run, returns a bug that the verdict does not
-    /// reflect, if there is one.
+    /// Returns a one-line description of what went wrong, if anything did. Usually this is the reason for the verdict.
+    /// A run with the verdict `valid` can still reveal a bug, and the description is then about that bug.
     pub fn cause(&self) -> Option<String> {
         let result = self.result.as_ref()?;
         if result.verdict() == Some(Verdict::Valid) {
@@ -110,8 +111,8 @@ impl StoredRun {
     }
 }
 
-/// Returns a status as it appears in CSV and JSON files. The status `aborted` is exported under its older name, `broke
-/// off`, because scripts depend on that name.
+/// Returns a status as it appears in CSV and JSON files. The status `aborted` is exported as `broke off`, because
+/// scripts depend on that name.
 pub fn exported_status(status: &str) -> &str {
     if status == "aborted" {
         "broke off"
@@ -127,8 +128,8 @@ fn read_explanation(directory: &RunDirectory, results: &Value) -> Option<String>
         .or_else(|| failed_checkers(results))
 }
 
-/// Returns the warnings of a run. Eddy stores its warnings with a run, but Maelstrom does not check for them, so for a
-/// Maelstrom run they are computed here from the history.
+/// Returns the warnings of a run. Eddy stores its warnings with each run. Maelstrom produces no such warnings, so for a
+/// Maelstrom run this function derives them from the history.
 fn read_warnings(
     directory: &RunDirectory,
     workload: &str,
@@ -164,7 +165,7 @@ fn workload_name(run_directory: &Path) -> String {
     name.unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// Shortens a command for display. Paths are made relative to the store's parent directory, and an interpreter such as
+/// Shortens a command for display. Paths become relative to the store's parent directory. An interpreter such as
 /// `/usr/bin/python3` is reduced to its file name.
 fn format_program(command: &[String], run_directory: &Path) -> String {
     // The run is in STORE/WORKLOAD/TIME.
@@ -172,6 +173,7 @@ fn format_program(command: &[String], run_directory: &Path) -> String {
         .canonicalize()
         .unwrap_or_else(|_| run_directory.to_owned());
     let mut store = run_directory.ancestors().nth(2).unwrap_or(Path::new("/"));
+    // Maelstrom has its own store, two levels below Eddy's store.
     if store.ends_with(MAELSTROM_STORE) {
         store = store.ancestors().nth(2).unwrap_or(store);
     }

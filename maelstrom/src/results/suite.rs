@@ -1,8 +1,9 @@
 //! The results of running one suite on one test harness.
 //!
-//! A suite is a named test of one program, with targets for its metrics. A target is either a limit, which Fly.io sets,
-//! or a goal, which the suite's author sets. A missed goal fails the suite only if the suite's goals are *enforced*.
-//! Goals are *waived* (ignored) if they were set for another program.
+//! A *suite* is a named test configuration for one program. It sets *targets* for metrics such as latency. A target is
+//! either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets. A missed goal fails the suite only
+//! if the suite's goals are *enforced*. If the goals were written for a program other than the one under test, they are
+//! *waived* (ignored).
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -16,19 +17,19 @@ use super::{Assessment, Bench, Metric, Outcome, RunResult, first_statement};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
-/// A run is reported as too slow if its request rate is below this fraction of the requested rate.
+/// The user is warned if a run's actual request rate is below this fraction of the configured rate.
 const MIN_RATE_FRACTION: f64 = 0.9;
 
-/// Requests are generated at random times, so a short test can miss its requested rate by chance. A shortfall is
-/// reported only if it exceeds this many standard deviations.
+/// Requests are generated at random times, so a short test can fall short of the configured rate by chance. A shortfall
+/// is reported only if it exceeds this many standard deviations.
 const RATE_TOLERANCE_STD_DEVS: f64 = 4.0;
 
 /// The result of running a suite one or more times on one test harness.
 #[derive(Clone)]
 pub struct SuiteResult {
-    /// The suite.
+    /// The suite that was run.
     pub suite: Suite,
-    /// The test harness.
+    /// The test harness that ran the suite, such as Eddy or Maelstrom.
     pub bench: Bench,
     /// The reason why this harness skipped the suite, if any.
     pub skip_reason: Option<String>,
@@ -40,12 +41,12 @@ pub struct SuiteResult {
     pub settings: Option<Settings>,
     /// The runs that finished, in the order of their seeds.
     pub runs: Vec<RunResult>,
-    /// The real time that the whole command took to run its suites, including suites other than this one.
+    /// The wall-clock time of the whole command. This includes any other suites that the command ran.
     pub wall_time: Duration,
 }
 
 impl SuiteResult {
-    /// Creates the result of these runs.
+    /// Creates a suite result from the results of the individual runs.
     pub fn new(suite: Suite, bench: Bench, runs: Vec<RunResult>) -> SuiteResult {
         SuiteResult {
             suite,
@@ -59,7 +60,7 @@ impl SuiteResult {
         }
     }
 
-    /// Returns whether the runs show that the program solves the suite.
+    /// Assesses whether the runs show that the program solves the suite's challenge.
     pub fn assessment(&self) -> Assessment {
         match Assessment::from_runs(&self.suite, &self.runs) {
             Assessment::Solved if self.is_interrupted => {
@@ -73,15 +74,15 @@ impl SuiteResult {
         }
     }
 
-    /// Returns whether the suite passes: the program solves it and reaches all enforced goals. A skipped suite also
-    /// passes.
+    /// Returns whether the suite passes, which means that it is solved and all enforced goals are met. A skipped suite
+    /// also passes.
     pub fn is_passing(&self) -> bool {
         self.skip_reason.is_some()
             || self.assessment() == Assessment::Solved
                 && self.missed_enforced_goals(&self.runs).is_empty()
     }
 
-    /// Returns whether runs are missing, because the user interrupted them or the harness failed.
+    /// Returns whether some runs did not finish. This happens if the user interrupts the command or the harness fails.
     pub fn is_incomplete(&self) -> bool {
         let has_error = |run: &RunResult| matches!(run.outcome(), Outcome::HarnessError(_));
         self.is_interrupted || self.runs.iter().any(has_error)
@@ -98,7 +99,7 @@ impl SuiteResult {
         self.runs.iter().all(|run| run.bug_reason().is_none())
     }
 
-    /// Returns the total virtual time of all runs that were simulated in memory.
+    /// Returns the total virtual time of the runs. Only in-memory simulations contribute to it.
     pub fn virtual_time(&self) -> Duration {
         self.runs.iter().map(|run| run.virtual_time).sum()
     }
@@ -124,7 +125,7 @@ impl SuiteResult {
         missed_targets(runs, &self.suite.goals, "our goal")
     }
 
-    /// Returns the reason why this run by itself would fail the suite, or `None` if it would not.
+    /// Returns the reason why `run`, considered alone, fails the suite. Returns `None` if it does not fail the suite.
     pub fn failure_reason(&self, run: &RunResult) -> Option<String> {
         let single_run = slice::from_ref(run);
         if let Assessment::NotSolved(reason) = Assessment::from_runs(&self.suite, single_run) {
@@ -156,7 +157,7 @@ impl SuiteResult {
         warnings
     }
 
-    /// Returns the operations per second of the slowest run, if that is well below the requested rate.
+    /// Returns the slowest run's rate in operations per second, if that rate is well below the configured rate.
     pub fn actual_rate_if_low(&self) -> Option<f64> {
         let settings = self.settings.as_ref()?;
         let seconds = settings.time_limit.as_secs_f64();
@@ -168,7 +169,7 @@ impl SuiteResult {
         (min_operations < threshold).then_some(min_operations / seconds)
     }
 
-    /// Returns a note for the user if the actual request rate was well below the requested rate.
+    /// Returns a note for the user if the actual request rate was well below the configured rate.
     fn rate_caveat(&self) -> Option<String> {
         let (actual_rate, requested_rate) =
             (self.actual_rate_if_low()?, self.settings.as_ref()?.rate);
@@ -177,8 +178,8 @@ impl SuiteResult {
         ))
     }
 
-    /// Returns a note for the user if the machine was overloaded, and the overload may explain a missed target or a low
-    /// request rate in any of these results.
+    /// Returns a note for the user if an overloaded machine may explain a missed target or a low request rate in any of
+    /// `results`.
     pub fn load_caveat<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Option<String> {
         let is_below_target = |result: &&SuiteResult| {
             result.actual_rate_if_low().is_some()
@@ -203,7 +204,7 @@ impl SuiteResult {
         self.has_custom_options.then(|| text.to_owned())
     }
 
-    /// Returns a note for the user if the suite is solved, but Maelstrom's checker would crash on some of the runs.
+    /// Returns a note for the user if the suite is solved but Maelstrom's checker would crash on some of the histories.
     fn checker_caveat(&self) -> Option<String> {
         let unchecked_runs = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
         let cause = first_statement(unchecked_runs().next()?.explanation.as_deref()?)?;
@@ -223,8 +224,8 @@ impl SuiteResult {
         caveats.into_iter().flatten()
     }
 
-    /// Joins all caveats, including the caveat about the machine's load, into one line. Returns `None` if there are
-    /// none.
+    /// Joins all caveats into one line, including the caveat about the machine's load. Returns `None` if there are no
+    /// caveats.
     pub fn caveat(&self) -> Option<String> {
         self.caveats()
             .chain(SuiteResult::load_caveat([self]))

@@ -22,7 +22,7 @@ pub struct Spread {
 }
 
 impl Spread {
-    /// Returns the spread of a metric over the runs that measured it, or `None` if none did.
+    /// Returns the spread of a metric over the runs that measured it. Returns `None` if no run measured it.
     pub fn from_runs(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
         let mut values: Vec<f64> = runs
             .iter()
@@ -37,7 +37,7 @@ impl Spread {
     }
 }
 
-/// Returns the worst value of a metric in any run.
+/// Returns the worst value of a metric across the runs, or `None` if no run measured it.
 pub(super) fn worst_value(runs: &[RunResult], metric: &Metric) -> Option<f64> {
     let spread = Spread::from_runs(runs, metric)?;
     Some(if metric.has_lower_bound_target() {
@@ -47,11 +47,11 @@ pub(super) fn worst_value(runs: &[RunResult], metric: &Metric) -> Option<f64> {
     })
 }
 
-/// Returns a message for each target that any run misses. `target_label` describes the targets in those messages, such
-/// as `our goal`.
+/// Returns a message for each target that any run misses. `target_label` is the phrase that the messages use for a
+/// target, such as `our goal`.
 ///
-/// If a run lacks a metric, the target counts as missed. The exception is a metric that the run lists as `unmeasured`,
-/// because there was nothing to measure.
+/// If a run lacks a metric, the target counts as missed. The exception is a metric in the run's `unmeasured` set, which
+/// means that there was nothing to measure. For example, there is no failover time if no leader failed.
 pub(super) fn missed_targets(
     runs: &[RunResult],
     targets: &BTreeMap<Metric, f64>,
@@ -86,7 +86,7 @@ pub(super) fn missed_targets(
     targets.iter().filter_map(describe_miss).collect()
 }
 
-/// Returns a description of a metric that can be the subject of a sentence, and the metric's unit.
+/// Returns a noun phrase that describes the metric, and the metric's unit.
 fn description_and_unit(metric: &Metric) -> (&str, &str) {
     match metric {
         Metric::Ok => ("the fraction of successful operations", ""),
@@ -181,6 +181,7 @@ mod tests {
         );
     }
 
+    /// Broadcast latencies are measured only for *stable* values, which every later read returns.
     #[test]
     fn run_without_stable_values_has_no_latency() {
         let line = format_against_3d_limits("{:stable-count 0}");

@@ -1,6 +1,8 @@
-//! Imitates Maelstrom's output when Eddy is started through a link named `maelstrom`.
+//! Imitates Maelstrom's output. Eddy does this when it is started under the name `maelstrom`, for example through a
+//! symbolic link.
 //!
-//! Scripts written for Maelstrom expect to read the log and the results map from standard output.
+//! Scripts that were written for Maelstrom expect standard output to contain the log, followed by the results as an EDN
+//! map.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -25,7 +27,7 @@ pub fn is_enabled() -> bool {
     IS_ENABLED.load(Ordering::Relaxed)
 }
 
-/// Prints a line of the log in Jepsen's format.
+/// Prints one log line in Jepsen's format.
 pub fn log(level: &str, text: &str) {
     let time = timestamp();
     print(&format!(
@@ -33,7 +35,7 @@ pub fn log(level: &str, text: &str) {
     ));
 }
 
-/// Prints the results map and the verdict, which end the output.
+/// Prints the last part of the output: the results and the verdict.
 pub fn print_conclusion(results: &Results) {
     log("INFO", &format_conclusion(results));
 }

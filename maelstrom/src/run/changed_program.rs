@@ -1,7 +1,7 @@
 //! Detects when a change to the program has only hidden a bug instead of fixing it.
 //!
-//! A change as small as a debug print alters the program's random numbers and thread scheduling, so a seed that failed
-//! may pass although the bug is still there.
+//! Even a small change, such as a new debug print, alters the program's random numbers and thread scheduling. A run
+//! that used to fail may then pass with the same seed, although the bug is still there.
 
 use std::path::Path;
 
@@ -16,16 +16,18 @@ use crate::seed::Seed;
 use crate::simulation::{Reduction, find_on_all_cores};
 use crate::spec::{TestSpec, command_line, stamp};
 
-/// The number of variations to try. A variation repeats a run with different random numbers for the nodes. If a bug
-/// affects one run in ten, this many variations find it with 99% probability.
+/// The number of variations to try. A variation is a run with the same requests and faults, in which the nodes get
+/// different random numbers. If a bug affects one run in ten, this many variations find it with 99% probability.
 const VARIATION_COUNT: u64 = 50;
 
 /// The number of recent stored runs to search for an earlier failure.
 const RECENT_RUNS_TO_SEARCH: usize = 200;
 
-/// Checks whether a seed that failed with the previous build now passes by luck. If the seed passes, prints a notice
-/// and retries the same requests and faults with different random numbers for the nodes. Returns the first variation
-/// that fails. Returns `None` if all variations pass, or if no check is needed.
+/// Checks whether a run passes only by luck after a change to the program. The check applies if `seed` failed with an
+/// earlier build of the program and passes with the current build. In that case, prints a notice and tries variations
+/// of the run.
+///
+/// Returns the first variation that fails. Returns `None` if all variations pass, or if the check does not apply.
 ///
 /// # Errors
 ///
@@ -59,8 +61,9 @@ pub(super) fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Opti
     Ok(first_failing.map(|number| variation(spec, number)))
 }
 
-/// Returns the same test with different random numbers for the nodes. Variation 0 is the original.
+/// Returns variation `number` of a test. Variation 0 is the original test.
 fn variation(spec: &TestSpec, number: u64) -> TestSpec {
+    // The variation number is stored in `config.shrunk`, a `Reduction` that also records how a run was minimized.
     let reduction = Reduction {
         variation: number,
         ..spec.config.shrunk.clone().unwrap_or_default()
@@ -71,8 +74,8 @@ fn variation(spec: &TestSpec, number: u64) -> TestSpec {
     varied_spec
 }
 
-/// Finds the newest stored run that used this seed, or a variation of it, with a different build of the program.
-/// Returns the directory of that run if it failed.
+/// Looks for stored runs that had the same test and seed but a different build of the program. Variations count too.
+/// Returns the directory of the newest such run if that run failed, and `None` otherwise.
 fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     if !spec.config.is_simulated() || spec.config.seed.is_none() {
         return None;
@@ -80,6 +83,7 @@ fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     let mut commands = vec![command_line(spec, seed)];
     commands
         .extend((0..=VARIATION_COUNT).map(|number| command_line(&variation(spec, number), seed)));
+    // A stamp identifies a build of the program.
     let current_stamp = stamp(&spec.config);
     let is_from_other_build = |directory: &RunDirectory| {
         directory.record().ok().flatten().is_some_and(|record| {

@@ -24,10 +24,10 @@ use eddy_bench::trace::Faults;
 use indicatif::ProgressBar;
 use jiff::ZonedDateTime;
 
-/// A history with at least this many entries takes seconds to check and write.
+/// A history is *large* if it has at least this many entries. Checking and writing a large history takes seconds.
 const LARGE_HISTORY_ENTRIES: usize = 200_000;
 
-/// Returns the error message for a missing store, with advice.
+/// Returns an error message, with advice, for a missing *store* (the directory in which Eddy saves runs).
 pub fn missing_store_message(path: &Path) -> String {
     format!(
         "there is no store at {}: `eddy test` creates ./store when it performs a run; run eddy in the \
@@ -36,7 +36,8 @@ pub fn missing_store_message(path: &Path) -> String {
     )
 }
 
-/// Returns a warning if `path` is named `latest` or `current` but is no longer a symbolic link.
+/// Returns a warning if `path` is named `latest` or `current` but is a real directory. In a store, these two names are
+/// normally symbolic links to the newest run.
 pub fn stale_link_warning(path: &Path) -> Option<String> {
     is_copied_link(path).then(|| {
         let path = path.display();
@@ -44,7 +45,7 @@ pub fn stale_link_warning(path: &Path) -> Option<String> {
     })
 }
 
-/// Returns the end of Maelstrom's log: the results map, and the verdict in the last line.
+/// Formats the end of the log as Maelstrom does: the results map, and then the verdict on the last line.
 pub fn format_conclusion(results: &Results) -> String {
     format!("{results:#}\n\n\n{}", verdict_line(results.verdict()))
 }
@@ -52,10 +53,9 @@ pub fn format_conclusion(results: &Results) -> String {
 /// Reports the progress of a run on standard error, as log lines or a progress bar. Also writes the log lines to
 /// `eddy.log`.
 pub struct Console {
-    /// `None` once the log is closed.
+    /// The writer for `eddy.log`, or the error from opening that file. It is `None` once the log is closed.
     log: Option<Result<LineStream<String>>>,
-    /// The total size of the messages submitted to the log, including any that were dropped because the log reached its
-    /// size limit.
+    /// The total size of all log messages so far. This includes messages that were dropped because the log was full.
     logged_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
     /// The elapsed time that the progress bar currently shows, in seconds.
@@ -97,8 +97,8 @@ impl Console {
         self.show_spinner_if_large("Analyzing", entries);
     }
 
-    /// Shows a temporary spinner on a terminal while a large run's files are written. Nothing is logged, because the
-    /// verdict must remain the last line.
+    /// Reports that Eddy has begun to write the run's files. For a large run, this shows a temporary spinner on the
+    /// terminal. Nothing is logged, because the verdict must remain the last line of the log.
     pub fn begin_writing(&mut self, entries: usize) {
         self.show_spinner_if_large("Writing the history and the pages of", entries);
     }
@@ -121,12 +121,14 @@ impl Console {
         self.bar = None;
     }
 
-    /// Removes the progress bar and closes the log. Returns an error message if the log could not be written.
+    /// Removes the progress bar and closes the log. Returns a list with one warning if the log could not be written,
+    /// and an empty list otherwise.
     pub fn finish(&mut self) -> Vec<String> {
         self.clear_progress();
         write_warnings(self.log.take().map(|log| log?.finish()))
     }
 
+    /// Writes a line to the log unless the log is full. Also prints the line if `is_shown` is true.
     fn emit(&self, level: &str, text: &str, is_shown: bool) {
         let previous_bytes = self.logged_bytes.get();
         self.logged_bytes.set(previous_bytes + text.len());
@@ -147,7 +149,7 @@ impl Console {
         }
     }
 
-    /// Ends the log as Maelstrom does, with the results and then the verdict on the last line.
+    /// Writes the results and the verdict to the log.
     pub fn log_conclusion(&mut self, results: &Results) {
         self.log("INFO", &format_conclusion(results));
     }
@@ -198,7 +200,8 @@ impl Observer for Console {
 
     fn milestone(&mut self, text: &str) {
         self.info(text);
-        // Switch to a spinner, because the main phase is over and the later phases have no known length.
+        // The progress bar covers only the main phase, in which clients send requests. A later milestone starts a phase
+        // of unknown length, so switch to a spinner.
         if self.bar.is_some() {
             self.show_spinner(text.to_owned());
         }
@@ -209,7 +212,7 @@ impl Observer for Console {
     }
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {
-        // This is called for every event of a run, but the bar changes once per second.
+        // This method is called for every event of a run. Update the bar only once per second.
         let second = Some(elapsed.as_secs());
         if !self.shows_progress || self.shown_second == second {
             return;

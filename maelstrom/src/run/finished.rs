@@ -12,11 +12,12 @@ use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
 use eddy_bench::runner::{Recovery, Warning, WarningKind};
 
-/// If an interrupted run has more messages than this, its message log is not read back for the report. Reading and
-/// rendering this many takes about half a second, and a node that floods the network sends twenty times as many.
+/// If an interrupted run has more messages than this and shows no anomaly, its report omits the messages. Reading and
+/// rendering 100,000 messages takes about half a second, and a node that floods the network can send twenty times that
+/// number.
 const MAX_MESSAGES_AFTER_INTERRUPT: u64 = 100_000;
 
-/// A run that has been checked.
+/// The history, the verdict and the other results of a run that has ended.
 pub struct FinishedRun {
     /// The results of the checkers.
     pub results: Results,
@@ -26,14 +27,14 @@ pub struct FinishedRun {
     pub record: RunRecord,
     /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
-    /// The result of checking whether the cluster recovers after the run, if that check was performed.
+    /// Whether and how the cluster recovered after the run, or `None` if recovery was not checked.
     pub recovery: Option<Recovery>,
     /// An error message for each file that could not be written.
     pub write_errors: Vec<String>,
     /// The directory of the run.
     pub directory: PathBuf,
-    /// Whether the user ended the run early. If so, the verdict is unknown unless the partial history proves an
-    /// anomaly.
+    /// Whether the user ended the run early. The verdict is then invalid if the partial history proves an anomaly, and
+    /// unknown otherwise.
     pub is_interrupted: bool,
     /// Whether `--deny-warnings` was given.
     pub denies_warnings: bool,
@@ -69,26 +70,26 @@ impl FinishedRun {
     }
 }
 
-/// A run whose verdict is known and stored. The files that are slow to write for a large run are still pending: the
-/// history in formats other than EDN, and the report pages.
+/// A `FinishedRun` together with the data that is needed to write its remaining files. Those files are the report pages
+/// and the history in formats other than EDN. They are written last because they are slow to write for a large run.
 pub struct CheckedRun {
     pub(super) finished: FinishedRun,
     pub(super) directory: RunDirectory,
     pub(super) journal: Journal,
-    /// The messages of the run, if they have been read back from the log.
+    /// The messages of the run, if they have already been read from the message log.
     pub(super) messages: Option<MessageTable>,
     pub(super) interrupts: Interrupts,
     pub(super) console: Console,
 }
 
 impl CheckedRun {
-    /// Returns the run with its verdict.
+    /// Returns the run's results, including the verdict.
     pub fn finished(&self) -> &FinishedRun {
         &self.finished
     }
 
-    /// Replays a simulated run with modified faults to identify the cause of its anomaly. Does nothing if the run
-    /// turned out to be nondeterministic.
+    /// Looks for the cause of an anomaly by replaying a simulated run with modified faults. Does nothing if the run has
+    /// no anomaly or has turned out to be nondeterministic.
     pub fn find_cause_by_replay(&mut self, replay: Replay<'_>) {
         let FinishedRun {
             results,
@@ -110,8 +111,8 @@ impl CheckedRun {
         }
     }
 
-    /// If the run is not valid, searches its messages for the cause. Then writes the files that scripts expect as soon
-    /// as the verdict is printed: the results, the log and the `latest` links.
+    /// Writes the results, the log and the `latest` links. Scripts expect these files to exist once the verdict has
+    /// been printed. If the run is not valid, this method first searches the run's messages for the cause.
     pub fn explain_and_write_results(&mut self) {
         let skips_messages = self.skips_messages();
         let CheckedRun {
@@ -147,7 +148,8 @@ impl CheckedRun {
         });
     }
 
-    /// Returns whether to skip reading the messages, because a large run was interrupted and shows no anomaly.
+    /// Returns whether the report should omit the messages. That is the case if the run was interrupted, shows no
+    /// anomaly, and has too many messages to read quickly.
     fn skips_messages(&self) -> bool {
         self.finished.is_interrupted
             && self.finished.results.verdict() == Verdict::Unknown

@@ -1,5 +1,5 @@
-//! Tracks the runs that this process adds to `store/`, so that `--watch` can delete outdated runs and Eddy can warn
-//! about a large store.
+//! Tracks the test runs that this process saves in the directory `store/`. Eddy uses this information to warn about a
+//! large store, and to delete outdated runs in `--watch` mode. That mode reruns the test whenever the program changes.
 
 use std::fs::{self, Metadata};
 use std::io::ErrorKind;
@@ -18,9 +18,9 @@ const STORE: &str = "store";
 /// The store size, in bytes, above which a notice is printed.
 const LARGE_STORE_BYTES: u64 = 1_000_000_000;
 
-/// The directories of the runs that this process has created since the last call of
-/// [`PreviousRuns::delete_if_superseded`]. The list is global because a test stores runs from many threads and code
-/// paths, such as replaying and shrinking.
+/// The directories of the runs that this process has created since the last call to
+/// [`PreviousRuns::delete_if_superseded`]. The list is global because runs are saved from many threads and code paths,
+/// for example when a failing run is replayed or minimized.
 static NEW_RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
 /// Whether a run was added since the store was last measured.
@@ -52,8 +52,8 @@ pub fn register_run(directory: &Path) {
 pub struct PreviousRuns(Vec<PathBuf>);
 
 impl PreviousRuns {
-    /// If this process has stored new runs since the last call, deletes the previous runs and tracks the new runs
-    /// instead.
+    /// Deletes the previous runs if this process has stored new runs since the last call. The new runs then become the
+    /// previous runs.
     pub fn delete_if_superseded(&mut self) {
         let new_runs =
             std::mem::take(&mut *NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner));

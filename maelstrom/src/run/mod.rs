@@ -1,4 +1,5 @@
-//! Performs one run of a node program, with its console output, stored files, summary and shrinking.
+//! Performs one run of a node program. This includes printing the run's progress and summary, storing its files, and
+//! shrinking a failing run to a smaller one.
 
 pub mod as_maelstrom;
 mod changed_program;

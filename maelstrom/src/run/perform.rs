@@ -1,4 +1,5 @@
-//! Performs one run of a node program in real or virtual time, checks it, and writes it to the store.
+//! Runs a node program once in real or virtual time, and checks the run. Writes the run's files to the *store*, the
+//! directory that holds all runs.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -19,14 +20,14 @@ use crate::steering::InteractiveSteering;
 use eddy_bench::host::{Interrupted, Interrupts, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
-/// The connection between a live run and the users who watch and control it.
+/// The connection between a run in progress and the users who watch and control it in a browser.
 pub struct LiveSession<'a> {
-    /// The server that shows the run.
+    /// The web server that shows the run.
     pub live: &'a Live,
     /// The source of the commands that users send to the cluster, such as faults to inject.
     pub commands: InteractiveSteering,
-    /// Set if this run resumes an earlier run. Holds the recorded events up to the resume point, and the shell command
-    /// that resumes from the same point.
+    /// This is `Some` if the run resumes an earlier run from some point. It holds the events that were recorded up to
+    /// that point, and a shell command that resumes from there.
     pub prefix: Option<(RecordedPrefix, String)>,
 }
 
@@ -35,7 +36,7 @@ pub struct LiveSession<'a> {
 pub struct Crashed {
     /// The cause of the crash.
     pub cause: String,
-    /// The command that replays the run, if it was simulated.
+    /// The shell command that replays the run. Only a simulated run has such a command.
     replay: Option<String>,
     /// The directory of the run.
     pub directory: PathBuf,
@@ -67,11 +68,12 @@ pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Fini
     run_and_check(spec, seed, verbosity, Output::Summary, None).map(CheckedRun::write_files)
 }
 
-/// Performs one run, optionally with live viewers, and checks it. On return, the store contains the verdict, the
-/// operations and the messages. A failure to write a file does not affect the verdict; see [`FinishedRun::write_errors`].
+/// Performs one run and checks it. If `session` is given, users can watch and control the run. When this function
+/// returns, the store contains the verdict, the operations and the messages. A file that cannot be written does not
+/// affect the verdict, and is reported in [`FinishedRun::write_errors`].
 ///
-/// Ctrl-C and SIGTERM end the run, and the history so far is checked. The first signal does not stop the analysis. A
-/// second signal prints an unknown verdict in the `output` format and ends this process.
+/// Ctrl-C or SIGTERM ends the run early, and the history so far is still checked. A second signal stops the check too.
+/// This process then prints the verdict `unknown` in the format that `output` selects, and exits.
 ///
 /// # Errors
 ///
@@ -97,8 +99,8 @@ pub fn run_and_check(
         housekeeping::create_run(spec.workload.name()).context("cannot store the run")?;
     let mut replay_spec = spec.clone();
     if session.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
-        // The run records its timed commands, such as injected faults, in a file. Make the shell command that replays
-        // the run pass this file as `--schedule`.
+        // The run will write a schedule file that lists the commands it executes, such as fault injections. A replay
+        // needs those commands, so the replay's command line must include `--schedule` with that file.
         replay_spec.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
     let run = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
@@ -107,6 +109,7 @@ pub fn run_and_check(
         record.command = Some(resume_command.clone());
     }
     let mut write_errors = write_warnings([directory.begin(&record)]);
+    // If the user quits before the run ends, the hook stores the run as interrupted, with an unknown verdict.
     unchecked::install_exit_hook(&interrupts, &directory, &record, true, output);
     let reporter = session
         .as_ref()
@@ -137,6 +140,8 @@ pub fn run_and_check(
         "Run complete"
     });
     if let Some(failure) = failure.filter(|_| !is_interrupted) {
+        // A failure that would affect every run, such as a full disk, is not the node's fault. Any other failure counts
+        // as a crash of a node.
         let has_crashed = !is_fatal_to_all_runs(&failure);
         let is_replayable = has_crashed && spec.config.is_simulated();
         if is_replayable {
@@ -160,10 +165,11 @@ pub fn run_and_check(
         let _ = console.finish();
         return Err(failure);
     }
+    // Replace the hook, now that it is known whether the run itself was interrupted.
     unchecked::install_exit_hook(&interrupts, &directory, &record, is_interrupted, output);
     if is_interrupted {
-        // Store an unknown verdict now, because after an interrupt the user may kill the process before the checkers
-        // finish.
+        // Store the verdict `unknown` right away. A user who has interrupted the run may also kill this process before
+        // the checkers finish.
         unchecked::write_unknown_verdict(&directory, &record, true);
     }
     console.begin_analysis(outcome.history.len());
@@ -204,7 +210,8 @@ pub fn run_and_check(
     Ok(checked_run)
 }
 
-/// Checks the recorded history of a run.
+/// Checks the recorded history of a run. If the run is an official test of a Fly.io challenge, also compares its
+/// metrics with the challenge's limits.
 fn check_history(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
     let history = &outcome.history;
     let net = outcome.net_stats();
@@ -253,14 +260,15 @@ fn run_cluster(
     Ok(runner::run(plan, &mut host, recorder))
 }
 
-/// Writes the remaining files of a run that aborted.
+/// Writes the failure reason and the report for a run that aborted.
 fn write_aborted_run_files(
     directory: &RunDirectory,
     record: &RunRecord,
     outcome: &Outcome,
     failure: &anyhow::Error,
 ) {
-    // Ignore write errors, such as a full disk. The run's failure matters more, and it is printed in any case.
+    // Ignore write errors, for example from a full disk. The run's own failure matters more, and it is printed in any
+    // case.
     let _ = directory.write_failure(&format!("{failure:#}"));
     let summary = RunSummary {
         journal: Some(&outcome.journal),

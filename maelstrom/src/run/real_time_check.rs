@@ -1,4 +1,4 @@
-//! Distinguishes failures caused by the simulator from bugs in the node.
+//! Checks whether a failure is the simulator's fault rather than the node's, by rerunning the test in real time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,15 +11,15 @@ use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
 use crate::spec::{RunPlan, TestSpec};
 
-/// The time limit of the real-time check. It is short because every user with a broken node has to wait for the check.
-/// A short check is enough, because a node that is incompatible with the simulator fails immediately.
+/// The time limit of the real-time check. The limit is short, because the check delays the result for every user whose
+/// node is broken. A short check is enough, because a node that is incompatible with the simulator fails immediately.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
 
-/// If the run crashed or stalled, checks with a short test whether the failure occurs only in simulation. If so,
-/// returns an explanation for the user.
+/// Returns an explanation for the user if a simulated run crashed or stalled, but a short version of the same test
+/// passes in real time. Otherwise returns `None`.
 ///
-/// A single real-time run could also pass because a real bug is rare. To rule that out, the short test is first
-/// simulated with two seeds, and must fail with both.
+/// A pass in real time proves little on its own, because the short test could simply miss a rare bug. So this function
+/// first simulates the short test with two seeds, and continues only if both runs fail.
 pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult) -> Option<String> {
     let has_stalled = result.verdict() != Some(Verdict::Valid)
         && result.warning(WarningKind::SilentNode).is_some();
@@ -56,7 +56,7 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
     })
 }
 
-/// Returns a shortened test, or `None` if the test cannot run in real time.
+/// Returns a version of the test that lasts at most `TIME_LIMIT`, or `None` if the test cannot run in real time.
 fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
     let config = &spec.config;
     let is_simulated_only = |name: &String| {

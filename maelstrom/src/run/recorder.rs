@@ -1,4 +1,5 @@
-//! Forwards the events of a run to the console, the files in the store, and live viewers.
+//! Forwards the events of a run to the console and to the files in the run's directory. In `eddy live`, the events also
+//! go to *viewers*, the browsers that are watching the run.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -17,16 +18,16 @@ use crate::steering::{Command, ScheduledCommand};
 use eddy_bench::runner::Observer;
 use eddy_bench::trace::{LogLine, NodeState, StateReport};
 
-/// The file in a run's directory that records the timed commands, such as the faults that a live viewer injects.
+/// The name of the file that records a run's timed commands, such as the faults that viewers inject.
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
 
-/// Writes the events of a run to the console and the store. If a file cannot be created, the run continues without it.
+/// Writes the events of a run to the console and to files. If a file cannot be created, the run continues without it.
 pub struct Recorder {
     pub console: Console,
     history: Result<LineStream<Operation>>,
-    /// `Ok(None)` after the runner has taken the log.
+    /// The log of network messages, or `Ok(None)` after `take_message_log` has been called.
     messages: Result<Option<MessageLog>>,
-    /// `None` if the run has no timed commands.
+    /// The writer for `SCHEDULE_FILE`, or `None` if the run has neither a schedule nor viewers.
     commands: Option<Result<LineStream<ScheduledCommand>>>,
     /// The directory of the run.
     directory: PathBuf,
@@ -34,7 +35,7 @@ pub struct Recorder {
     states: Option<Result<LineStream<StateReport>>>,
     /// `None` until a node logs a line.
     node_log: Option<Result<LineStream<LogLine>>>,
-    /// Sends events to live viewers.
+    /// Sends events to the viewers. This is `None` outside of `eddy live`.
     reporter: Option<Reporter>,
 }
 
@@ -50,6 +51,7 @@ impl Recorder {
         let messages = File::create(&messages)
             .map(|file| match &reporter {
                 None => MessageLog::new(file),
+                // `at_once` flushes after every line, so that viewers see each message immediately.
                 Some(reporter) => MessageLog::new(reporter.tee_message_log(file)).at_once(),
             })
             .with_context(|| format!("{}", messages.display()));
@@ -78,12 +80,13 @@ impl Recorder {
         [&mut self.console as _].into_iter().chain(reporter)
     }
 
-    /// Takes the message log, which the runner writes.
+    /// Takes the message log out of the recorder. The test runner then writes to the log directly.
     pub fn take_message_log(&mut self) -> Option<MessageLog> {
         self.messages.as_mut().ok()?.take()
     }
 
-    /// Closes the files, appends any errors to `write_errors`, and returns the console.
+    /// Closes the files and returns the console. For each file that could not be written, appends a warning to
+    /// `write_errors`.
     pub fn finish(self, write_errors: &mut Vec<String>) -> Console {
         let results = [
             Some(self.history.and_then(LineStream::finish)),
@@ -146,7 +149,7 @@ impl Observer for Recorder {
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {
         match &mut self.reporter {
-            // A live session has no known length, so it gets no progress bar.
+            // A live session has no known length, so the console shows no progress bar for it.
             Some(reporter) => reporter.progress(elapsed, total),
             None => self.console.progress(elapsed, total),
         }

@@ -14,8 +14,8 @@ use eddy_bench::runner::Observer;
 pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the seed does not control, such as a \
      file outside $EDDY_DATA_DIR and $TMPDIR, an environment variable, or the CPU's random number generator, so the replay command may give another result.";
 
-/// Replays a seed and compares its messages with `messages`, the log of the original run. Returns the first difference,
-/// if any.
+/// Replays the run with this seed, and compares the replayed messages with `messages`, the message log of the original
+/// run. Returns a description of the first difference, if any.
 ///
 /// # Errors
 ///
@@ -33,8 +33,8 @@ pub fn find_replay_difference(
     first_differing_message(messages, &replayed_messages)
 }
 
-/// Replays a stored run. If the replay differs or fails, prints a warning and also returns it, so that the caller can
-/// add it to the results.
+/// Replays a stored run. If the replay differs from the stored run or fails, prints a warning. The warning is also
+/// returned, so that the caller can add it to the run's results.
 pub fn verify_stored_replay(
     spec: &TestSpec,
     seed: Seed,
@@ -63,7 +63,7 @@ pub fn verify_stored_replay(
     Some(replay_differs_warning(description))
 }
 
-/// Returns the warning for a replay whose first difference is `difference`.
+/// Returns the warning that a replay differs from the original run. `difference` describes the first difference.
 pub fn replay_differs_warning(difference: String) -> Warning {
     Warning {
         kind: WarningKind::ReplayDiffers,

@@ -1,4 +1,5 @@
-//! Converts Eddy's stored and in-memory runs to a [`RunResult`].
+//! Performs runs and converts each of them to a [`RunResult`]. A run is either kept in memory or written to the
+//! *store*, which is Eddy's output directory.
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +22,7 @@ use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`perform`]. [`failed_run`] converts them to a result.
+/// Returns the same errors as [`perform`]. The caller can convert such an error to a `RunResult` with [`failed_run`].
 pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let finished = perform(spec, seed, Verbosity::Quiet)?;
     for problem in &finished.write_errors {
@@ -42,8 +43,8 @@ pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     Ok(result_of(spec, seed, &spec.simulate(seed)?))
 }
 
-/// Simulates a run as [`run_in_memory`] does. A failed run is then replayed, and a warning is added if the replay
-/// differs.
+/// Simulates a run as [`run_in_memory`] does. If the run fails its checks, this function replays it, and adds a warning
+/// if the replay behaves differently.
 ///
 /// # Errors
 ///
@@ -60,8 +61,8 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
     Ok(result)
 }
 
-/// Returns the result of a run that ended with an error instead of a verdict. The error is attributed to the node
-/// program only if a node crashed or the program cannot be executed.
+/// Returns the `RunResult` for a run that ended with an error instead of a verdict. The node program is blamed for the
+/// error only if a node crashed or the program cannot be executed.
 pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let crash = error.downcast_ref::<Crashed>();
     let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
@@ -106,6 +107,7 @@ impl FinishedRun {
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
     let record = record(plan, &plan.test.config.command()?);
+    // `store` returns the path of a file in the run's directory.
     let mut page = run.store(Path::new("store"), &record, Some(report::write))?;
     page.pop();
     Ok(page)
@@ -147,6 +149,7 @@ fn result_from_checkers(
     denies_warnings: bool,
 ) -> RunResult {
     let lines = [summarize_by_kind(warnings), results.remarks()].concat();
+    // With `--deny-warnings`, any warning makes a valid run fail.
     let is_denied = denies_warnings && results.verdict() == Verdict::Valid && !lines.is_empty();
     let edn = results.to_edn();
     RunResult {

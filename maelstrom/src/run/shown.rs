@@ -1,4 +1,4 @@
-//! Performs a run for `eddy test -w`, and prints its log and summary to the console.
+//! Executes one run of `eddy test -w WORKLOAD`, and prints its log and summary to the console.
 
 use anyhow::Result;
 use eddy_bench::host::Interrupts;
@@ -16,17 +16,21 @@ use crate::results::{RunResult, RunTermination};
 use crate::seed::Seed;
 use crate::spec::{Reporting, TestSpec};
 
-/// Performs a run, stores it and prints it. A run that the user interrupts is printed too, but has no verdict.
+/// Executes a run, stores its files and prints its results. If the user interrupts the run, the results are still
+/// printed, but without a verdict.
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`run_and_check`], except that a node crash is returned as an aborted [`RunResult`].
+/// Returns the same errors as [`run_and_check`], except for a node crash. A crash instead produces a [`RunResult`] that
+/// is marked as aborted.
 pub fn run_and_print(
     spec: &TestSpec,
     seed: Seed,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<RunResult> {
+    // A seed that failed with the previous build of the program may now pass by luck. To detect that, retry the seed
+    // with different random numbers for the nodes. If such a variation fails, run it instead.
     let variation = find_failing_variation(spec, seed)?;
     let spec = variation.as_ref().unwrap_or(spec);
     let checked_run =
@@ -43,7 +47,7 @@ pub fn run_and_print(
             checked_run => checked_run?,
         };
     warn_if_simulator_is_at_fault(spec, seed, &checked_run.finished().to_result());
-    // Print this notice first, because the verdict must be the last line.
+    // Print any warning about disk usage now, because the verdict must be the last line of output.
     housekeeping::warn_if_store_is_large();
     let finished = finish_run(spec, seed, checked_run, reporting, workbench)?;
     let mut result = finished.to_result();
@@ -58,7 +62,7 @@ pub fn run_and_print(
     Ok(result)
 }
 
-/// Prints a notice if a run crashed or stalled only because it was simulated.
+/// Prints a warning if a crash or stall occurs only in simulation, and not in real time.
 fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult) {
     if spec.config.is_simulated()
         && let Some(caveat) = fails_only_in_simulation(spec, seed, result)
@@ -69,8 +73,8 @@ fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult
     }
 }
 
-/// Writes the files of a run and prints its results. With `--shrink`, an invalid run is first reduced to the smallest
-/// run that still fails, and that run's results are printed instead.
+/// Writes the files of a run and prints its results. If the run is invalid and `--shrink` is set, this function first
+/// searches for a smaller run that also fails. If it finds one, it prints the smaller run's results instead.
 fn finish_run(
     spec: &TestSpec,
     seed: Seed,
@@ -91,6 +95,7 @@ fn finish_run(
             shrink::shrink_real_time(spec, seed, &finished, reporting.shrink_for, workbench);
         smallest.as_ref().unwrap_or(&finished).print(output);
     } else if !shrink::shrink_simulated(spec, seed, reporting)? {
+        // `shrink_simulated` found no smaller run to print, so print the original run.
         finished.print(output);
     }
     Ok(finished)

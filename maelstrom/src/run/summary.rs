@@ -19,14 +19,14 @@ use serde_json::Value as Json;
 /// The maximum number of lines in a summary.
 const LINES_MAX: usize = 25;
 
-/// The maximum length of an explanation line, in characters. The report page has the full text.
+/// The maximum length of an explanation line, in characters. The HTML report has the full text.
 const LINE_CHARS_MAX: usize = 600;
 
-/// The prefix of a line that is printed when a warning proves a bug but the verdict is not `Invalid`.
+/// The prefix of the line that `bug_line` formats. That line appears if the verdict missed a bug.
 const NOT_SOLVED_PREFIX: &str = "NOT SOLVED";
 
-/// The maximum number of adversary moves in a summary. The adversary is a nemesis that watches the run to choose its
-/// faults, and a move is one such fault. The report page has all of the moves.
+/// The maximum number of adversary moves in a summary. The adversary is a nemesis that watches the run to decide where
+/// to attack, and a move is one step of its attack. The HTML report lists all moves.
 const MOVES_MAX: usize = 7;
 
 /// The maximum number of warnings in a summary.
@@ -60,9 +60,9 @@ impl FinishedRun {
 }
 
 impl CheckedRun {
-    /// Prints the results of the run and writes its files. A summary is printed before the files are written, because
-    /// writing a large run takes a while. The other output formats are printed afterward, because they include data
-    /// that is added while writing.
+    /// Prints the results of the run and writes its files. With `Output::Summary`, it prints first, because writing the
+    /// files of a large run takes a while. With the other output formats, it writes the files first, because that step
+    /// adds data to the results.
     pub fn print_and_write_files(self, output: Output) -> FinishedRun {
         if output != Output::Summary {
             let finished = self.write_files();
@@ -80,15 +80,17 @@ impl CheckedRun {
 }
 
 impl Summary<'_> {
-    /// Prints the results. The summary has at most 25 lines, and is colored if standard output is a terminal.
+    /// Prints the results in the format `output`. `json` is called only for `Output::Json`. A summary has at most 25
+    /// lines, and is colored if standard output is a terminal.
     pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
         match output {
             Output::Json => {
                 self.bug_line().into_iter().for_each(eprint_line);
                 return print(&format!("{:#}", json()));
             }
+            // Eddy was started under the name `maelstrom`, so it imitates Maelstrom's output.
             Output::Verbose if as_maelstrom::is_enabled() => {
-                // Drop the verdict line, because the Maelstrom-style output below prints it again.
+                // Drop the last line, which states the verdict, because `print_conclusion` prints that line too.
                 let mut lines = self.lines();
                 lines.pop();
                 eprint_line(lines.join("\n"));
@@ -121,7 +123,8 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns the lines after the explanation: the warnings, the suggested next step, and Maelstrom's verdict line.
+    /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
+    /// files, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<String> {
         let warnings = [
             summarize_by_kind(self.run.warnings),
@@ -167,7 +170,8 @@ impl Summary<'_> {
         lines
     }
 
-    /// If a warning proves a bug but the verdict is not `Invalid`, returns a line that reports the bug.
+    /// Returns a line that reports a missed bug, if there is one. A bug was missed if a warning proves it but the
+    /// verdict is not `Invalid`.
     fn bug_line(&self) -> Option<String> {
         let bug = self
             .run
@@ -177,8 +181,8 @@ impl Summary<'_> {
         (self.results.verdict() != Verdict::Invalid).then(|| bug_line(bug))
     }
 
-    /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's explanation comes first, followed by
-    /// the checkers' findings.
+    /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's own diagnosis of the anomaly comes
+    /// first, and the checkers' reports come last.
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
         let explanation = self.results.diagnosis().into_iter();
         let explanation_lines = explanation.flat_map(|explanation| {
@@ -200,7 +204,8 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns a heading and the adversary's most recent moves, up to the last event in the explanation.
+    /// Returns a heading and the adversary's last few moves. Omits any move that came after the last event in Eddy's
+    /// diagnosis of the anomaly.
     fn last_adversary_moves(&self) -> Vec<String> {
         let events = self
             .results
@@ -225,7 +230,8 @@ impl Summary<'_> {
         let number_at = |path| value_at(&edn, path)?.as_number();
         if let Some(ok_fraction) = number_at("availability ok-fraction") {
             text += &format!(", {}% ok", rounded(100.0 * ok_fraction));
-            // Kafka's clients crash on purpose, so these crashes do not indicate a problem in the nodes.
+            // The Kafka workload crashes its clients on purpose. Those `crash` operations lower the percentage of ok
+            // operations, but do not indicate a problem in the nodes.
             let crashes = self.results.stats().by_f.get("crash");
             let crashes = crashes.map_or(0, |crashes| crashes.total());
             if crashes > 0 && crashes == stats.total() - stats.ok {
@@ -250,14 +256,15 @@ impl Summary<'_> {
         {
             text += &format!("; latency {median} ms median, {p99} ms p99, {max} ms max");
         }
+        // The stable latency of a value is the time until the value is visible to all later reads.
         let stable_latency_ms = |quantile| stable_latency(&edn, quantile).map(rounded);
         if let (Some(median), Some(max)) = (stable_latency_ms(0.5), stable_latency_ms(1.0)) {
             text += &format!("; stable latency {median} ms median, {max} ms max");
         }
         for metric in self.results.workload().figures() {
-            // Omit the upper bounds on the stable latency (the time until a value is visible to all later reads). They
-            // only reflect how far apart the reads are. The final reads come after the recovery period, so the bounds
-            // look alarmingly high. The report page still shows them.
+            // Omit the upper bounds on the stable latency, because they reflect only the gaps between reads. The
+            // cluster gets time to recover before the final reads, and that long gap makes the bounds look alarmingly
+            // high. The HTML report still shows the bounds.
             let is_bound = metric.name.starts_with("stable-latency-bound");
             if let Some(value) = metric.value.filter(|_| !is_bound) {
                 text += &format!("; {} {}", metric.name, rounded(value));
@@ -267,7 +274,8 @@ impl Summary<'_> {
     }
 }
 
-/// Returns a line to print above Maelstrom's verdict line. It warns that the verdict does not account for `bug`.
+/// Formats a notice that Maelstrom's verdict does not account for `bug`. The caller prints the notice above the verdict
+/// line.
 pub fn bug_line(bug: &Warning) -> String {
     format!(
         "{NOT_SOLVED_PREFIX}: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",
@@ -275,7 +283,7 @@ pub fn bug_line(bug: &Warning) -> String {
     )
 }
 
-/// Returns the last line of Maelstrom's output, which scripts search for.
+/// Returns the line that Maelstrom prints last for this verdict. Users' scripts search for this line.
 pub fn verdict_line(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Valid => "Everything looks good! ヽ(‘ー`)ノ",

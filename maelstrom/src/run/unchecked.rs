@@ -1,4 +1,4 @@
-//! Records and prints an unknown verdict when the user interrupts the checkers.
+//! Stores and prints the verdict `unknown` when the user interrupts Eddy before the checkers finish.
 
 use super::console::print;
 use super::summary::verdict_line;
@@ -8,9 +8,11 @@ use crate::report::{RunDirectory, RunRecord};
 use crate::spec::Output;
 use eddy_bench::host::Interrupts;
 
-/// Stores an unknown verdict, with instructions for checking the run later. `is_interrupted` is true if the run itself
-/// was interrupted, and false if only its analysis was. Returns the content of `results.json`, and the message that
-/// explains the unknown verdict.
+/// Stores the verdict `unknown`, along with instructions for checking the run later. Returns the content of
+/// `results.json` and a message that explains the verdict.
+///
+/// `is_interrupted` is true if the user interrupted the run itself. It is false if the run finished and the user
+/// interrupted only the checkers.
 pub fn write_unknown_verdict(
     run: &RunDirectory,
     record: &RunRecord,
@@ -25,7 +27,8 @@ pub fn write_unknown_verdict(
     (write_result.unwrap_or_default(), reason)
 }
 
-/// Registers a hook that stores and prints an unknown verdict if the user quits before the analysis ends.
+/// Registers an exit hook, which runs if the user quits before the checkers finish. The hook stores and prints the
+/// verdict `unknown`. `is_interrupted` has the same meaning as in `write_unknown_verdict`.
 pub fn install_exit_hook(
     interrupts: &Interrupts,
     run: &RunDirectory,
@@ -36,7 +39,7 @@ pub fn install_exit_hook(
     let (run, record) = (run.reopen(), record.clone());
     interrupts.set_exit_hook(move || {
         let (json, reason) = write_unknown_verdict(&run, &record, is_interrupted);
-        // Ignore any warnings about updating the `latest` links, because the process is about to exit.
+        // Point the `latest` symlinks at this run. Ignore the returned warnings, because the process is about to exit.
         run.link_latest();
         print(&match output {
             Output::Json => format!("{json:#}"),

@@ -7,12 +7,16 @@ use eddy_bench::runner::{Warning, WarningKind};
 /// The maximum number of nodes listed in a warning.
 const LISTED_NODES_MAX: usize = 3;
 
-/// Returns a line for each kind of warning, with its count over all nodes and the first example. Warnings that prove a
-/// bug or a protocol violation come first, because they may explain the anomalies that the checkers found.
+/// Returns one line for each kind of warning. The line gives the total count, the affected nodes and a description of
+/// the first occurrence.
+///
+/// Severe kinds come first, because they may explain the anomalies that the checkers found. A kind is severe if it
+/// proves a bug or reports a violation of Maelstrom's protocol.
 pub(super) fn summarize_by_kind(warnings: &[Warning]) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {
         let is_severe = warning.kind.proves_bug() || warning.kind.is_violation();
+        // `false` sorts before `true`, so the negation puts the severe kinds first.
         let key = (!is_severe, warning.kind);
         kinds.entry(key).or_default().push(warning);
     }

@@ -1,4 +1,5 @@
-//! Parses the arguments of a command line or a suite into typed values.
+//! Parses the arguments of `eddy test` into typed values. The arguments come either from the command line or from the
+//! definition of a test suite.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -14,7 +15,7 @@ use crate::workload::{OptionSpec, Workloads};
 /// The arguments of `eddy test`.
 #[derive(Args)]
 pub struct TestArgs {
-    /// A challenge from 1 to 6c, a group such as 3, or a suite such as lin-kv-partition
+    /// A challenge (1 to 6c), a group of challenges such as 3, or a test suite such as lin-kv-partition
     #[arg(index = 1, value_name = "CHALLENGE")]
     pub words: Vec<String>,
 
@@ -24,17 +25,18 @@ pub struct TestArgs {
     #[command(flatten)]
     pub reporting: Reporting,
 
-    /// Flags of Maelstrom, accepted for compatibility, without effect
+    /// Maelstrom flags that Eddy accepts for compatibility and ignores
     #[arg(long = "no-ssh", aliases = ["leave-db-running", "logging-json", "strict-host-key-checking"], hide = true, num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true")]
     ignored_flag: bool,
 
-    /// Options of Maelstrom, accepted for compatibility, without effect
+    /// Maelstrom options that Eddy accepts for compatibility and ignores
     #[arg(long = "username", aliases = ["password", "ssh-private-key"], hide = true)]
     ignored_option: Option<String>,
 }
 
 impl TestArgs {
-    /// Parses the arguments after `eddy test`. `--bin` is optional here.
+    /// Parses the arguments that follow `eddy test`. The real command requires `--bin`, but this function does not.
+    /// `workbench` is the registry of workloads, each of which can define its own options.
     pub(super) fn parse(
         words: impl IntoIterator<Item = OsString>,
         workbench: &Workbench,
@@ -51,7 +53,8 @@ impl TestArgs {
         Ok(args)
     }
 
-    /// Returns the test configuration and the reporting options. As in Maelstrom, positional arguments go to the node.
+    /// Returns the test configuration and the reporting options. Like Maelstrom, this method treats the positional
+    /// arguments (`words`) as arguments for the node program.
     pub fn into_parts(mut self) -> (TestConfig, Reporting) {
         self.config.node_args.splice(..0, self.words);
         (self.config, self.reporting)
@@ -59,11 +62,11 @@ impl TestArgs {
 }
 
 impl TestConfig {
-    /// Parses the options of a suite.
+    /// Parses the `eddy test` arguments that a test suite specifies.
     ///
     /// # Errors
     ///
-    /// Returns an error if an argument is not an option of `eddy test`, or has no effect in a suite.
+    /// Returns an error if `eddy test` does not accept an argument, or if a suite cannot use it, as with `--bin`.
     pub fn of_suite(words: &[String], workbench: &Workbench) -> Result<TestConfig> {
         let (config, reporting) =
             TestArgs::parse(words.iter().map(Into::into), workbench)?.into_parts();
@@ -97,8 +100,8 @@ fn error_summary(error: &clap::Error) -> String {
     }
 }
 
-/// Adds the options of all workloads to a command, without duplicates. As in Maelstrom, every workload accepts and
-/// ignores the options of other workloads.
+/// Adds the options of all workloads to `command`. If several workloads declare the same option, it is added once. As
+/// in Maelstrom, a test accepts the options of every workload, but uses only those of its own workload.
 pub fn with_workload_options(command: Command, workloads: &Workloads) -> Command {
     let options = all_options(workloads).into_values();
     options.fold(command, |command, (spec, workload_names)| {
@@ -127,21 +130,21 @@ fn option_to_arg(spec: OptionSpec, workload_names: &str) -> Arg {
     argument.value_parser(move |text: &str| spec.accept(text).map(|()| text.to_owned()))
 }
 
-/// Returns the values of the workload options on the command line, by name.
+/// Returns the workload options that the user set, as a map from option name to value.
 pub fn workload_option_values(
     matches: &ArgMatches,
     workloads: &Workloads,
 ) -> BTreeMap<String, String> {
     let names = all_options(workloads).into_keys();
     let values = names.filter_map(|name| {
-        // Use `try_get_one`, because some commands do not define the workload options.
+        // Some commands do not define the workload options, so `get_one` could panic here.
         let value = matches.try_get_one::<String>(&name).ok()??.clone();
         Some((name, value))
     });
     values.collect()
 }
 
-/// Returns every option by name, with the workloads that declare it.
+/// Maps the name of each workload option to its specification and the names of the workloads that declare it.
 fn all_options(workloads: &Workloads) -> BTreeMap<String, (OptionSpec, Vec<String>)> {
     let mut options: BTreeMap<String, (OptionSpec, Vec<String>)> = BTreeMap::new();
     for workload in workloads.iter() {

@@ -1,4 +1,5 @@
-//! Converts a configuration to command-line arguments, for a replay command or for Maelstrom.
+//! Converts a test configuration to command-line arguments. Eddy needs these arguments to launch Maelstrom, and to
+//! print the command that replays a run.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,13 +12,13 @@ use crate::net::Distribution;
 use crate::seed::Seed;
 use crate::workload::Settings;
 
-/// Returns the shell command for a single run of `spec` with `seed`.
+/// Returns the shell command that runs `spec` once, using `seed`.
 pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     let config = TestConfig {
         seed: Some(seed.0),
         ..spec.canonical_config()
     };
-    // `--swarm` implies simulation by default, so a real-time run with `--swarm` needs an explicit `--bench`.
+    // `--swarm` runs in simulation by default. The option `--bench eddy` selects Eddy's real-time harness instead.
     let bench_option = if config.swarm && !config.simulate {
         "--bench eddy "
     } else {
@@ -30,12 +31,14 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     )
 }
 
-/// Returns the shell command for `spec` without a seed. The command is the same on every machine that runs the test.
+/// Returns the shell command that runs `spec`, with no seed option. The command always starts with plain `eddy`, so it
+/// is the same on every machine.
 pub fn command_line_without_seed(spec: &TestSpec) -> String {
     format!("eddy test {}", spec.canonical_config().to_shell())
 }
 
-/// Returns this program's name for use in commands: `eddy`, or the path of a custom binary with extra workloads.
+/// Returns the name by which printed commands refer to this program. The name is normally `eddy`. A custom build, such
+/// as one with extra workloads, is referred to by its path.
 pub fn own_program_name() -> String {
     let program = std::env::args().next();
     display_name_for(&program.unwrap_or_default())
@@ -44,13 +47,13 @@ pub fn own_program_name() -> String {
 fn display_name_for(path: &str) -> String {
     match Path::new(path).file_name() {
         Some(name) if name != "eddy" => shell_quote(path),
-        // Assume that `eddy` is on the PATH, as all other commands that Eddy prints do.
+        // Assume that `eddy` is on the PATH. Eddy makes the same assumption in every command that it prints.
         _ => "eddy".to_owned(),
     }
 }
 
 impl TestConfig {
-    /// Returns the arguments of `eddy test` that parse to this configuration.
+    /// Returns the arguments that make `eddy test` use this configuration.
     pub fn to_args(&self) -> Vec<String> {
         fn text(value: Option<impl ToString>) -> Option<String> {
             value.map(|value| value.to_string())
@@ -76,8 +79,8 @@ impl TestConfig {
             .map(|(name, _)| name.to_owned())
             .collect();
         let mut add_option = |name: &str, value: Option<String>| match value {
-            // Use the form `name=value`. As a separate argument, this value would be parsed as an option or as a node
-            // argument.
+            // Join the name and the value with `=`. If this value were a separate word, the parser would mistake it for
+            // another option, or for an argument of the node program.
             Some(value) if value.starts_with('-') || value.parse::<bool>().is_ok() => {
                 words.push(format!("{name}={value}"));
             }
@@ -128,12 +131,14 @@ impl TestConfig {
 }
 
 impl TestSpec {
-    /// Returns the shortest equivalent configuration, without defaults, seeds or logging options.
+    /// Returns the shortest configuration that describes the same test. It omits seeds, logging options, and any option
+    /// that has its default value.
     fn canonical_config(&self) -> TestConfig {
         fn non_default<T: PartialEq>(default: T, value: T) -> Option<T> {
             (value != default).then_some(value)
         }
         let (config, settings) = (self.config.clone(), &self.settings);
+        // Get the workload's default settings, to compare the test's settings with.
         let defaults = Settings::of_history(&*self.workload);
         let node_count = settings.nodes.len();
         let clients = non_default(
@@ -152,10 +157,12 @@ impl TestSpec {
             latency: config.latency.filter(|latency| *latency > 0),
             latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
             nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval()),
-            // With `--swarm`, an empty list means no faults, but omitting `--nemesis` means all faults.
+            // An empty list of faults is normally the default. With `--swarm`, the default is all faults, so an empty
+            // list must be kept.
             nemesis: config
                 .nemesis
                 .filter(|list| config.swarm || !list.is_empty()),
+            // The default mode, `upstream`, behaves like Maelstrom.
             lww_kv: config.lww_kv.filter(|mode| mode != "upstream"),
             workload_options: settings
                 .options
@@ -172,10 +179,11 @@ impl TestSpec {
             node_args: config.node_args,
             ..TestConfig::default()
         };
+        // `--node-count` names the nodes from `n0` upward. The default nodes, `n1` to `n5`, need no option.
         if are_numbered_from(&settings.nodes, 0) {
             canonical.node_count = Some(node_count as u64);
         } else if node_count == 1 {
-            // Use --node for a single node, because --nodes would mistake a numeric name for a count.
+            // Use `--node` for a single node, because `--nodes` would mistake a numeric name for a count.
             canonical.node.clone_from(&settings.nodes);
         } else if node_count != 5 || !are_numbered_from(&settings.nodes, 1) {
             canonical.nodes = Some(settings.nodes.join(","));
@@ -184,7 +192,8 @@ impl TestSpec {
     }
 }
 
-/// Returns whether the nodes are named `n<first>`, `n<first + 1>` and so on.
+/// Returns whether the nodes have consecutive names, such as `n1`, `n2` and `n3`. `first` is the number in the first
+/// name.
 fn are_numbered_from(nodes: &[String], first: usize) -> bool {
     let mut numbered = nodes.iter().enumerate();
     numbered.all(|(i, node)| *node == format!("n{}", first + i))

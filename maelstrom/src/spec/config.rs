@@ -1,5 +1,5 @@
-//! The configuration of a test. Command-line flags, suites and the search strategies of `--swarm` all produce a
-//! `TestConfig`.
+//! The configuration of a test. A `TestConfig` can come from command-line flags, from a suite (a named, predefined
+//! test), or from the random search that `--swarm` performs.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -33,8 +33,9 @@ const FAULTS_HEADING: &str = "Network and faults";
 pub(super) const RUNS_HEADING: &str = "Runs and seeds";
 pub(super) const OUTPUT_HEADING: &str = "Output";
 
-/// The options of a test. An option that was not given is `None`, `false` or empty, so that one configuration can be
-/// layered [over](TestConfig::layered_over) another. [`resolve`](TestConfig::resolve) fills in the defaults.
+/// The options of a test. An option that was not given is `None`, `false` or empty. One configuration can therefore be
+/// [layered over](TestConfig::layered_over) another, and override only the options that were given.
+/// [`resolve`](TestConfig::resolve) fills in the defaults.
 #[derive(Args, Clone, Debug, Default, PartialEq)]
 pub struct TestConfig {
     /// The program to run as each node
@@ -43,19 +44,20 @@ pub struct TestConfig {
 
     /// Let each seed choose the cluster, the load and the faults
     ///
-    /// With a challenge, Eddy sets the bounds and stops at the first bug, or after 1 minute (3 minutes if not
-    /// simulated); --nemesis adds faults. With -w, the bounds are --node-count, --concurrency, --latency and --nemesis.
+    /// With a challenge, Eddy limits the choices and stops at the first bug, or after 1 minute (3 minutes if not
+    /// simulated); --nemesis adds faults. With -w, the limits come from --node-count, --concurrency, --latency and
+    /// --nemesis.
     #[arg(long, conflicts_with = "schedule", display_order = 2)]
     pub swarm: bool,
 
-    /// Run N seeds, or seeds A to B, side by side
+    /// Run N seeds, or seeds A to B, in parallel
     ///
-    /// Seeds start at 1, or at --seed. Official tests skip seeds that would not exercise a partition. With -w, this
-    /// option groups the failures by anomaly, and without --swarm it implies --simulate.
+    /// Seeds start at 1, or at --seed. Official tests skip seeds that would not exercise a partition. With -w, failures
+    /// are grouped by anomaly, and --simulate is implied unless --swarm is given.
     #[arg(long, value_name = "N|A..B", allow_hyphen_values = true, conflicts_with_all = ["test_count", "shrunk"], display_order = 3)]
     pub seeds: Option<Seeds>,
 
-    /// Run a workload with Maelstrom's defaults and exit codes, instead of a challenge
+    /// Run a workload instead of a challenge, with Maelstrom's defaults and exit codes
     #[arg(short, long, value_name = "NAME", display_order = 5)]
     pub workload: Option<String>,
 
@@ -71,7 +73,7 @@ pub struct TestConfig {
     #[arg(long, help_heading = LOAD_HEADING, value_name = "C", allow_negative_numbers = true, value_parser = parse_concurrency)]
     pub concurrency: Option<Concurrency>,
 
-    /// The fraction of operations that must succeed: total, or a number from 0 to 1
+    /// The fraction of operations that must succeed: a number from 0 to 1, or "total" for all
     #[arg(long, help_heading = LOAD_HEADING, value_name = "X")]
     pub availability: Option<Availability>,
 
@@ -95,7 +97,8 @@ pub struct TestConfig {
     #[arg(long, help_heading = CLUSTER_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
     pub init_timeout: Option<Duration>,
 
-    /// How lww-kv merges: upstream discards the merged state, as Maelstrom does; merging keeps it [default: upstream]
+    /// What lww-kv does with merged state: "upstream" discards it, as Maelstrom does; "merging" keeps it [default:
+    /// upstream]
     #[arg(long, help_heading = CLUSTER_HEADING, value_name = "MODE", value_parser = ["upstream", "merging"])]
     pub lww_kv: Option<String>,
 
@@ -119,8 +122,8 @@ pub struct TestConfig {
     #[arg(long, help_heading = FAULTS_HEADING, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
 
-    /// Simulate, and let the seed pause threads and goroutines at locks and writes, to expose races within a node.
-    /// Requests to a node overlap only with several clients, such as --concurrency 4n
+    /// Simulate, and randomly pause threads and goroutines at locks and writes to expose races within a node. Use
+    /// several clients per node, such as --concurrency 4n, so that requests overlap
     #[arg(long, help_heading = FAULTS_HEADING)]
     pub preempt: bool,
 
@@ -128,11 +131,11 @@ pub struct TestConfig {
     #[arg(long, help_heading = RUNS_HEADING)]
     pub simulate: bool,
 
-    /// Seed for operations, latencies and faults; in simulation also for the program [default with -w: random]
+    /// Seed for operations, latencies and faults; in simulation, it also seeds the program [default with -w: random]
     #[arg(long, help_heading = RUNS_HEADING, value_name = "N", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
 
-    /// How many times to run the test. With -w, it stops at the first run that is not valid
+    /// How many times to run the test. With -w, Eddy stops at the first run that is not valid
     #[arg(long, help_heading = RUNS_HEADING, value_name = "N", allow_negative_numbers = true, value_parser = parse_positive)]
     pub test_count: Option<u64>,
 
@@ -140,11 +143,11 @@ pub struct TestConfig {
     #[arg(long, help_heading = RUNS_HEADING, value_name = "TOKEN", requires = "seed")]
     pub shrunk: Option<Reduction>,
 
-    /// Fail a valid run that has warnings
+    /// Treat warnings as failures
     #[arg(long, help_heading = RUNS_HEADING)]
     pub deny_warnings: bool,
 
-    /// A name for this run, such as a student's; shown by `eddy list` and `eddy serve`
+    /// A label for this run, such as a student's name; shown by `eddy list` and `eddy serve`
     #[arg(long, help_heading = OUTPUT_HEADING, value_name = "TEXT", value_parser = parse_label)]
     pub label: Option<String>,
 
@@ -164,13 +167,14 @@ pub struct TestConfig {
     #[arg(index = 2, last = true, value_name = "ARGS")]
     pub node_args: Vec<String>,
 
-    /// The options of workloads, by name.
+    /// The values of workload-specific options, by option name.
     #[arg(skip)]
     pub workload_options: BTreeMap<String, String>,
 }
 
 impl TestConfig {
-    /// Returns `base`, overridden by the options of this configuration. Node arguments are appended.
+    /// Combines two configurations. The options that are set in `self` override those in `base`. The exceptions are the
+    /// lists `node` and `node_args`, which are appended to the lists in `base`.
     pub fn layered_over(self, base: TestConfig) -> TestConfig {
         let mut workload_options = base.workload_options;
         workload_options.extend(self.workload_options);
@@ -254,7 +258,7 @@ impl TestConfig {
         self.nemesis.iter().flatten().any(|fault| fault == name)
     }
 
-    /// Returns whether a fault kills or pauses nodes, which then cannot answer their clients.
+    /// Returns whether any fault kills or pauses nodes. Such a node cannot answer its clients.
     pub fn stops_nodes(&self) -> bool {
         self.has_fault(KILL_FAULT) || self.has_fault("pause")
     }
@@ -275,8 +279,8 @@ impl TestConfig {
         })
     }
 
-    /// Returns the names of the faults that start and stop on a timer. This excludes the adversary, and also `kill` if
-    /// the adversary kills the nodes.
+    /// Returns the names of the faults that start and stop on a timer. The adversary is not such a fault. If the
+    /// adversary is enabled, `kill` is excluded too, because the adversary then decides when to kill nodes.
     pub fn timed_faults(&self) -> Vec<String> {
         let mut faults = self.faults();
         if self.adversary().is_some() {

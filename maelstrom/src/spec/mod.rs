@@ -1,7 +1,8 @@
 //! Turns the command line of a test into a plan for each run.
 //!
-//! Arguments are parsed once, into a [`TestConfig`]. Configurations are merged and then resolved into a [`TestSpec`]. A
-//! [`RunPlan`] applies one seed to that specification.
+//! This takes three steps. First, the arguments are parsed into a [`TestConfig`], which may be merged with other
+//! configurations. Second, the configuration is *resolved* into a [`TestSpec`]: defaults are filled in, and the options
+//! are validated. Third, the specification is combined with a seed to give the [`RunPlan`] for one run.
 
 pub mod args;
 mod command_line;
@@ -42,13 +43,14 @@ use crate::workload::{AnyWorkload, Settings};
 use node_names::node_names;
 use values::{Concurrency, reject_typographic_dashes};
 
-/// The time limit (one day) for a live cluster, which normally runs until the user stops it.
+/// The time limit for an interactive cluster (`eddy live`). Such a cluster should run until the user stops it, so the
+/// limit is a full day.
 pub const ENDLESS_TIME_LIMIT: Duration = Duration::from_secs(86_400);
 
 /// A test whose options have been resolved and validated.
 #[derive(Clone, Debug)]
 pub struct TestSpec {
-    /// The options as specified, without defaults.
+    /// The options that were explicitly specified. Defaults are not filled in.
     pub config: TestConfig,
     /// The workload.
     pub workload: AnyWorkload,
@@ -60,9 +62,11 @@ pub struct TestSpec {
     pub latency: Latency,
     /// The timed commands to execute during the run, such as the contents of the `--schedule` file.
     pub commands: Option<steering::Schedule>,
-    /// The official challenges that match this test. The run summary shows Fly.io's limits for each of them.
+    /// The suites for the official Fly.io challenges that match this test. The run summary shows each challenge's
+    /// performance limits.
     pub official_suites: Vec<Suite>,
-    /// A simulated run aborts once the nodes have sent this many messages in total.
+    /// The maximum number of messages that the nodes may send in total. A simulated run aborts when it reaches this
+    /// limit.
     pub message_limit: Option<u64>,
 }
 
@@ -115,7 +119,7 @@ impl TestConfig {
     ///
     /// # Errors
     ///
-    /// Returns an error if options conflict, the workload is unknown, or the nodes file cannot be read.
+    /// Returns an error if options conflict, the workload is unknown, or the file for `--nodes-file` cannot be read.
     pub fn resolve(self, workbench: &Workbench) -> Result<TestSpec, String> {
         let workload = workbench.workloads.find(self.workload())?;
         let nodes = node_names(&self)?;
@@ -174,8 +178,8 @@ impl TestConfig {
         Ok(spec)
     }
 
-    /// Checks that the adversary, if there is one, has a client for every node. The adversary is a nemesis that watches
-    /// the run to choose its faults, and it sends requests of its own.
+    /// Checks that there is at least one client per node if the test uses the *adversary*. The adversary is a nemesis
+    /// that chooses its faults by watching the run. It needs the clients because it sends requests of its own.
     fn check_adversary(&self, settings: &Settings) -> Result<(), String> {
         let (clients, nodes) = (settings.concurrency, settings.nodes.len());
         if self.adversary().is_some() && clients < nodes {

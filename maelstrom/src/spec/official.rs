@@ -1,4 +1,5 @@
-//! Recognizes whether a test or a stored run matches one of Fly.io's official tests.
+//! Determines whether a test has the same options as one of Fly.io's official tests. This also works for a run that was
+//! saved earlier.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -17,9 +18,9 @@ const UNCONSTRAINED_OPTION: &str = "topology";
 /// The official test for one of Fly.io's challenges.
 #[derive(Clone, Debug)]
 pub struct OfficialTest {
-    /// The suite.
+    /// The suite (a named test configuration) that defines the test.
     pub suite: Suite,
-    /// The suite's options, in the form in which they are compared with those of a run.
+    /// The suite's options, normalized so that they can be compared with a run's options.
     pub conditions: Conditions,
 }
 
@@ -47,7 +48,7 @@ pub fn matching_challenges(record: &RunRecord) -> Vec<Suite> {
 }
 
 impl TestSpec {
-    /// Returns the conditions of this test's runs.
+    /// Returns this test's options, normalized for comparison.
     pub fn conditions(&self) -> Conditions {
         let faults = self.config.faults();
         let interval = self.config.nemesis_interval().as_secs_f64();
@@ -61,8 +62,8 @@ impl TestSpec {
 
     /// Returns the challenges whose official test matches this test, regardless of the node program.
     pub fn challenges(&self) -> Vec<Suite> {
-        // A run with timed commands or preemption is not official. Preemption pauses threads, which inflates the
-        // latencies that a challenge limits.
+        // A test is not official if it has timed commands (from `--schedule`, for example) or uses `--preempt`.
+        // Preemption pauses threads, so it would inflate the latencies that are compared with Fly.io's limits.
         if self.commands.is_some() || self.config.preempt {
             return Vec::new();
         }
@@ -70,18 +71,19 @@ impl TestSpec {
     }
 }
 
-/// The options that two runs must share to count as the same test. The program, the seed and the names of the nodes do
-/// not matter.
+/// The options that define a test. Two runs count as the same test if their conditions are equal. The program, the seed
+/// and the names of the nodes do not matter.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Conditions {
     node_count: usize,
-    /// The remaining options. Fields that must not affect the comparison, such as the seed, have their default values.
+    /// All options other than the node count. Fields that must not affect the comparison, such as the seed, are reset
+    /// to their defaults.
     record: RunRecord,
 }
 
 impl Conditions {
-    /// Returns the conditions of an Eddy or Maelstrom run. Returns `None` if the record does not fully describe the
-    /// run, which is the case for a run with `--schedule`, `--from`, `--swarm`, `--preempt` or `--shrunk`.
+    /// Returns the conditions of an Eddy or Maelstrom run. Returns `None` if the run used `--schedule`, `--from`,
+    /// `--swarm`, `--preempt` or `--shrunk`, because the record does not fully describe such a run.
     pub fn of(record: &RunRecord) -> Option<Conditions> {
         let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
         let mut options = words.iter().take_while(|word| *word != "--");
@@ -99,7 +101,7 @@ impl Conditions {
         self.record.faults.iter().any(|name| name == "partition")
     }
 
-    /// Returns the challenges whose test has these conditions.
+    /// Returns the challenges whose official test has these conditions.
     fn challenges(&self) -> Vec<Suite> {
         official_tests()
             .iter()
@@ -108,6 +110,7 @@ impl Conditions {
             .collect()
     }
 
+    /// Normalizes the options in `record`. Unlike `of`, this ignores the record's command line.
     fn from_options(record: &RunRecord) -> Conditions {
         let mut faults = record.faults.clone();
         faults.sort();
@@ -136,8 +139,8 @@ impl Conditions {
     }
 }
 
-/// Returns the recorded options that apply to the run's workload, with defaults filled in. This is needed because
-/// Maelstrom records the options of all workloads and omits some defaults.
+/// Returns the options of the run's workload, with defaults filled in. The record's own list is not suitable, because
+/// Maelstrom records the options of all workloads and omits some default values.
 pub fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
     let Ok(workload) = Workloads::default().find(&record.workload) else {
         return record.options.clone();

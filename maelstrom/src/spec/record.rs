@@ -1,16 +1,20 @@
-//! Builds the metadata record that is stored before a run starts.
+//! Builds a `RunRecord`: the metadata that describes a run, such as its seed, program and faults. Eddy saves this
+//! record before the run starts.
 
 use super::command_line::command_line;
 use super::{RunPlan, stamp};
 use eddy_bench::host::Command;
 use eddy_bench::store::RunRecord;
 
-/// Builds the record for a run, with the current time as its start time.
+/// Builds the record for a run. `command` is the command that starts a node. The run's start time is set to the current
+/// time.
 pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
     let (spec, seed) = (run.test, run.seed);
     let config = &spec.config;
     let program = command.program.display().to_string();
     let faults = run.fault_names();
+    // Record the interval between faults only if some fault runs on a timer. In a swarm (a series of randomized runs),
+    // the seed chooses the faults, so the configured interval is not recorded.
     let has_interval = !config.timed_faults().is_empty() && !config.swarm;
     RunRecord {
         eddy: crate::VERSION.to_owned(),
@@ -18,6 +22,8 @@ pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
         label: config.label.clone(),
         command: Some(command_line(spec, seed)),
         program: [&[program][..], &command.arguments].concat(),
+        // A *stamp* holds the size and modification time of the program's files. It shows whether the program has
+        // changed.
         program_stamp: Some(stamp(config)),
         latency_dist: Some(run.latency.distribution().to_string()),
         fault_interval_s: has_interval.then_some(config.nemesis_interval().as_secs_f64()),

@@ -1,4 +1,4 @@
-//! Options that control how the results of a test are reported. None of them affects a run.
+//! Options that control how the results of a test are reported. These options do not change how the test runs.
 
 use std::path::PathBuf;
 
@@ -7,18 +7,18 @@ use clap::Args;
 use super::config::{OUTPUT_HEADING, RUNS_HEADING};
 use super::values::parse_positive;
 
-/// How results are printed, and whether a failure is shrunk.
+/// The options for printing results, and for shrinking (minimizing) a failed run.
 #[derive(Args, Clone, Debug)]
 pub struct Reporting {
-    /// If a run fails, search for the smallest one that fails in the same way
+    /// If a run fails, search for the smallest run that fails in the same way
     #[arg(long, conflicts_with = "json", display_order = 4)]
     pub shrink: bool,
 
-    /// Time limit of --shrink, in seconds [default: 300 in real time, none in simulation]
+    /// Time limit for --shrink, in seconds [default: 300 in real time, none in simulation]
     #[arg(long, help_heading = RUNS_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_positive, requires = "shrink")]
     pub shrink_for: Option<u64>,
 
-    /// Also print the verdict of each seed, or for a single run of -w all results as EDN
+    /// Also print each seed's verdict (or all results as EDN, for a single run with -w)
     #[arg(long, short = 'v', help_heading = OUTPUT_HEADING, conflicts_with = "json")]
     pub verbose: bool,
 
@@ -56,7 +56,7 @@ impl Reporting {
 pub enum Output {
     /// A summary that fits on a screen.
     Summary,
-    /// All results as EDN, and the summary.
+    /// The summary, plus all results as EDN.
     Verbose,
     /// The content of `results.json`, and nothing else.
     Json,
@@ -76,10 +76,10 @@ impl Output {
 /// How much is printed to standard error during a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verbosity {
-    /// The log, and a progress bar on a terminal.
+    /// Print the full log. If standard error is a terminal, also show a progress bar.
     Log,
-    /// Warnings, and a progress bar on a terminal.
+    /// Print only warnings. If standard error is a terminal, also show a progress bar.
     Progress,
-    /// Nothing. Warnings are counted in the results.
+    /// Print nothing. Warnings are still counted in the results.
     Quiet,
 }

@@ -1,8 +1,11 @@
-//! Plans one run of a test by applying a seed and an optional [`Reduction`] to the test's options. A reduction
-//! describes a smaller version of a failing run, as found by `--shrink`. In a *swarm* (`--swarm`), the seed also
-//! chooses the cluster, the load and the faults.
+//! Plans one run of a test from the test's options, a seed and an optional [`Reduction`].
 //!
-//! Stored runs and in-memory runs both start from [`RunPlan::runner_plan`], so they behave identically.
+//! A reduction describes a smaller version of a failing run. `--shrink` finds a reduction and prints it as a token, and
+//! `--shrunk TOKEN` replays it. A *swarm* (`--swarm`) is a test in which each seed also chooses the cluster, the load
+//! and the faults.
+//!
+//! A run is either stored on disk or kept in memory. Both kinds start from [`RunPlan::runner_plan`], so they behave
+//! identically.
 
 use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -29,22 +32,26 @@ use eddy_bench::host::{
 use eddy_bench::runner::Plan;
 use eddy_bench::text::counted;
 
-/// A run tests both partitions and recovery only if the network is partitioned for a fraction of the time in this
-/// range. In a 20 s test, the lower bound is long enough for ten broadcasts in challenge 3c. The upper bound leaves
-/// five seconds for writes to replicate.
+/// A run should test both partitions and the recovery from them. It does so if the fraction of its time with a
+/// partition lies in this range.
+///
+/// In a 20 s test, the lower bound gives 2 s of partitions, enough for ten broadcasts in Fly.io's challenge 3c. The
+/// upper bound leaves 5 s without a partition, in which writes can replicate.
 const PARTITIONED_FRACTION_RANGE: RangeInclusive<f64> = 0.1..=0.75;
 
-/// The highest rate, in operations per second, at which real-time nodes are asked to report their state. At higher
-/// rates, reporting would distort the latencies.
+/// In a real-time run, nodes report their state only if the workload has at most this many operations per second. At
+/// higher rates, reporting would distort the latencies.
 const STATE_REPORTING_RATE_MAX: f64 = 20.0;
 
-/// One run of a test.
+/// The parameters of one run of a test.
 pub struct RunPlan<'a> {
     pub test: &'a TestSpec,
     pub seed: Seed,
     pub settings: Settings,
     pub latency: Latency,
+    /// The length of the period without faults at the end of the run.
     fault_free_tail: Duration,
+    /// The timed requests and faults from the test's schedule file, if it has one.
     commands: Option<steering::Schedule>,
     /// The configuration that was sampled from the seed, if the test is a swarm.
     swarm_sample: Option<Configuration>,
@@ -58,7 +65,8 @@ impl TestSpec {
         reduced
     }
 
-    /// Simulates one seed in memory and checks the run. A node crash is reported as [`Run::failure`].
+    /// Simulates the run with `seed` in memory, and checks it. A node crash is not an error; [`Run::failure`] reports
+    /// it.
     ///
     /// # Errors
     ///
@@ -78,7 +86,7 @@ impl TestSpec {
         if nodes.len() < 2 || !self.config.has_fault("partition") {
             return true;
         }
-        // Ignore an invalid plan here. The error is reported when the seed runs.
+        // If planning fails, return true. The error is reported later, when the run is attempted.
         RunPlan::new(self, seed).ok().is_none_or(|run| {
             let time_partitioned =
                 Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
@@ -92,7 +100,7 @@ impl RunPlan<'_> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the workload or the schedule cannot run with the test's reduction.
+    /// Returns an error if the test's reduction is incompatible with the workload or the timed commands.
     pub fn new(test: &TestSpec, seed: Seed) -> Result<RunPlan<'_>, String> {
         let mut run = RunPlan {
             test,
@@ -111,6 +119,7 @@ impl RunPlan<'_> {
                 latency: run.latency.mean(),
                 ..test.settings_for_cluster(swarm_sample.nodes, swarm_sample.clients_per_node())
             };
+            // In some samples, the only requests come from the adversary, a nemesis that also acts as a client.
             if swarm_sample.has_adversary() && swarm_sample.rate() == 0.0 {
                 run.settings.rate = 0.0;
             }
@@ -124,6 +133,7 @@ impl RunPlan<'_> {
     }
 
     fn apply_reduction(&mut self, reduction: &Reduction) -> Result<(), String> {
+        // Lower the node count, the client count and the time limit to the reduction's values.
         reduction.bound(&mut self.settings, &mut self.fault_free_tail);
         if let Some(commands) = self.commands.take() {
             let kept_commands = reduction.kept_commands(commands);
@@ -139,9 +149,11 @@ impl RunPlan<'_> {
             .try_for_each(|operation| self.validate_pinned_operation(operation))
     }
 
-    /// Checks that a pinned operation (an operation with a fixed time and client thread) is valid for the workload.
-    /// This is needed because a reduction comes from the command line, and clients panic on values that the workload's
-    /// generator never produces.
+    /// Checks that the workload supports a *pinned* operation. That is an operation that the reduction spells out,
+    /// together with its time and client thread.
+    ///
+    /// A reduction comes from the command line, so it can contain any value. This check is needed because the
+    /// workload's client panics on values that the workload never generates.
     fn validate_pinned_operation(&self, operation: &PinnedOperation) -> Result<(), String> {
         let (workload, invocation) = (&self.test.workload, operation.invocation());
         let invoke = AssertUnwindSafe(|| workload.client(&self.settings).invoke(&invocation));
@@ -154,7 +166,7 @@ impl RunPlan<'_> {
         ))
     }
 
-    /// Returns the plan for the runner. The plan does not record messages.
+    /// Returns the plan that the runner executes. Message recording is turned off in this plan.
     pub fn runner_plan(&self) -> Plan {
         let TestSpec {
             config, workload, ..
@@ -162,6 +174,7 @@ impl RunPlan<'_> {
         let mut plan = Plan {
             latency: self.latency,
             fault_free_tail: self.fault_free_tail,
+            // In a swarm, this lets the network deliver messages in any order.
             in_flight: self.swarm_sample.is_some().then(InFlight::default),
             nemesis: Nemesis::new(self.schedules()),
             steering: self
@@ -169,10 +182,11 @@ impl RunPlan<'_> {
                 .clone()
                 .map(|commands| Box::new(commands) as _),
             services: config.services(),
-            // The recovery check tests whether the cluster converges after the run. Skip it when shrinking, which
-            // performs hundreds of runs and needs only the verdict.
+            // Shrinking performs hundreds of runs and needs only their verdicts. It therefore skips the check that the
+            // cluster converges after the run.
             checks_convergence: config.shrunk.is_none(),
-            // In a swarm, a run passes even if some values become visible late, as long as none is lost.
+            // A swarm tolerates values that become visible late, so it must wait to see whether a missing value is late
+            // or lost.
             awaits_late_values: self.swarm_sample.is_some(),
             outages: self.outages(),
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
@@ -181,12 +195,14 @@ impl RunPlan<'_> {
             plan.init_timeout = timeout;
         }
         if let Some(reduction) = &config.shrunk {
+            // Skip the operations and faults that the reduction omits.
             reduction.filter(&mut plan);
         }
         plan
     }
 
-    /// Returns the runner's plan without the recovery check, for a replay that needs only the history and the messages.
+    /// Returns the runner's plan without the convergence check. This suits a replay that needs only the history and the
+    /// messages.
     pub fn replay_plan(&self) -> Plan {
         Plan {
             checks_convergence: false,
@@ -194,8 +210,8 @@ impl RunPlan<'_> {
         }
     }
 
-    /// Returns the outages that a swarm injects into the idle cluster after the run. The outages use only fault kinds
-    /// that the nodes must already tolerate in this test.
+    /// Returns the *outages*, the faults that a swarm injects into the idle cluster after the run. The outages use only
+    /// kinds of fault that the test already requires the nodes to tolerate.
     fn outages(&self) -> Vec<Outage> {
         let kinds = self.test.swarm_fault_kinds();
         let has_adversary = self.test.config.adversary().is_some();
@@ -214,7 +230,7 @@ impl RunPlan<'_> {
         self.run_in_memory(plan, self.supervised_host(None)?)
     }
 
-    /// Performs the run in real time without storing it. Setting `is_canceled` ends the run like an interrupt.
+    /// Performs the run in real time without storing it. Setting `is_canceled` to true has the same effect as Ctrl-C.
     pub fn run_in_real_time(&self, is_canceled: Arc<AtomicBool>) -> Result<Run> {
         let scratch = scratch_directory()?;
         let host = self.process_host(&scratch.path().join("node-logs"))?;
@@ -226,7 +242,8 @@ impl RunPlan<'_> {
         Run::perform(plan, host, self.summary()).error_if_fatal(is_fatal_to_all_runs)
     }
 
-    /// Returns the host that runs the nodes in virtual time. Their logs are written to `log_dir`, if it is given.
+    /// Returns the host that runs the nodes in virtual time. The host writes the nodes' logs to `log_dir`, if it is
+    /// given.
     pub fn supervised_host(&self, log_dir: Option<&Path>) -> Result<SupervisedHost> {
         let config = &self.test.config;
         let seed = config
@@ -245,8 +262,8 @@ impl RunPlan<'_> {
         Ok(host.watch_states(self.settings.rate <= STATE_REPORTING_RATE_MAX))
     }
 
-    /// Returns the suites whose official targets apply. No targets apply to a swarm run or a shrunk run, because such
-    /// runs deviate from the test's options.
+    /// Returns the suites whose official targets (Fly.io's limits on the metrics) apply to this run. The list is empty
+    /// for a swarm run or a shrunk run, because such runs deviate from the test's options.
     pub fn official(&self) -> &[Suite] {
         let deviates_from_options =
             self.swarm_sample.is_some() || self.test.config.shrunk.is_some();
@@ -257,8 +274,10 @@ impl RunPlan<'_> {
         }
     }
 
-    /// Returns the fault schedules. A swarm samples only the faults in `FaultKind`. Any other fault on a timer that the
-    /// user requested is injected in every run of the swarm.
+    /// Returns the fault schedules.
+    ///
+    /// In a swarm, each seed samples a subset of the requested faults, but only among the kinds in `FaultKind`. If the
+    /// user requested another periodic fault, every run of the swarm injects it.
     fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
         let mut timed_names = config.timed_faults();
@@ -347,7 +366,8 @@ impl RunPlan<'_> {
     }
 }
 
-/// Returns whether a failure is unrelated to the nodes' behavior and makes further runs pointless.
+/// Returns whether a failure makes further runs pointless. That is the case if the user interrupted the test, the
+/// program cannot be simulated, or the machine has run out of resources.
 pub fn is_fatal_to_all_runs(failure: &Error) -> bool {
     let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
     let lacks_resources = failure
@@ -392,6 +412,7 @@ mod tests {
         }
         assert_eq!(sizes, (2..=4).collect());
         assert_eq!(Vec::from_iter(clients), [2, 4]);
+        // The swarm samples `loss` for only some seeds. It cannot sample `latency-spike`, so every run has that fault.
         assert_eq!(Vec::from_iter(faults), ["latency", "latency loss"]);
     }
 
@@ -403,7 +424,10 @@ mod tests {
             (1..=60).flat_map(outages_for_seed).collect()
         };
         assert_eq!(outages("--nemesis partition"), []);
+        // Only every fourth seed has outages, so 15 of the 60 seeds do.
         assert_eq!(outages("--swarm --nemesis delay"), [Outage::Lag; 15]);
+        // The adversary only partitions the network, so `Outage::Restart` must not occur. `Outage::Crash` may occur:
+        // its nodes never return, which looks like a partition to the other nodes.
         let with_partitions = outages("--swarm --nemesis adversary");
         assert!(with_partitions.contains(&Outage::Crash));
         assert!(!with_partitions.contains(&Outage::Restart));
@@ -439,6 +463,7 @@ mod tests {
         let test = parse_spec("-w lin-kv --seed 1").unwrap();
         let problem =
             |token: &str| RunPlan::new(&test.reduced(&token.parse().unwrap()), Seed(1)).err();
+        // The part of a token after `;` is a pinned operation: its time in milliseconds, thread, function and value.
         assert_eq!(problem("0;10 0 write [0 5]"), None);
         for token in ["0;10 0 add [0 5]", "0;10 0 write 5"] {
             assert!(
@@ -451,6 +476,7 @@ mod tests {
 
     #[test]
     fn reduction_incompatible_with_workload_is_rejected() {
+        // In the token, `c5` limits the run to five clients. With three nodes, lin-kv needs a multiple of six.
         let problem = parse_spec("-w lin-kv --node-count 3 --seed 1 --shrunk 0,c5").unwrap_err();
         assert!(
             problem

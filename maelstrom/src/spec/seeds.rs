@@ -7,14 +7,15 @@ use std::str::FromStr;
 /// The value of `--seeds`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Seeds {
-    /// A number of seeds, at least one.
+    /// How many consecutive seeds to use. The count is at least 1.
     Count(u64),
-    /// A nonempty range of seeds.
+    /// A nonempty range of seeds. On the command line, `201..400` includes both ends.
     Range(RangeInclusive<u64>),
 }
 
 impl Seeds {
-    /// Returns the range of seeds. For [`Seeds::Count`], the range starts at `first`, which defaults to 1.
+    /// Returns the range of seeds. `first` is the value of the separate `--seed` option. For [`Seeds::Count`], the
+    /// range starts at `first`, or at 1 if `first` is `None`.
     ///
     /// # Errors
     ///

@@ -1,17 +1,21 @@
-//! Detects when a node program has been rebuilt. The stamp of a file consists of its size and modification time.
+//! Detects that a node program has been rebuilt. A *stamp* is a string that holds a file's size and modification time.
+//! The stamp changes whenever the file is rewritten.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::TestConfig;
 
-/// Returns the [`stamps`] of a test's files, joined into one line.
+/// Returns the stamps of the node program and of any files among its arguments, joined into one string.
 pub fn stamp(config: &TestConfig) -> String {
     Vec::from_iter(stamps(config).into_iter().flatten()).join(" ")
 }
 
-/// Returns the stamp of the node program, followed by one entry per node argument. An argument has a stamp only if it
-/// is the path of a file, such as a script for an interpreter. Files that the program loads by itself are not covered.
+/// Returns the stamp of the node program, followed by the stamp of each of its arguments. An argument can be the path
+/// of a file, for example if the program is an interpreter and the argument is a script. For any other argument, the
+/// stamp is `None`.
+///
+/// This function cannot detect changes to other files that the program loads.
 pub fn stamps(config: &TestConfig) -> Vec<Option<String>> {
     let file_stamp = |path: &Path| {
         let metadata = path.metadata().ok().filter(|metadata| metadata.is_file())?;

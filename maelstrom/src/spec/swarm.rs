@@ -1,18 +1,18 @@
-//! Builds the [`Swarm`] for a `--swarm` test. In a swarm, each seed samples its own cluster size, load and faults, and
-//! the test's options are the upper bounds.
+//! Builds the [`Swarm`] for a `--swarm` test. A swarm is a series of runs, one per seed. Each run samples its own
+//! cluster size, load and faults. The test's options set the upper bounds for this sampling.
 
 use super::TestSpec;
 use crate::simulation::{FaultKind, Swarm};
 use crate::workload::Settings;
 
-/// The fraction of a swarm's seeds that use the adversary, a nemesis that watches the run to choose its faults. This
-/// fraction applies if `--nemesis` lists random network faults as well as the adversary. Without such faults, every
-/// seed uses the adversary.
+/// The fraction of a swarm's seeds that use the *adversary*, if `--nemesis` lists both the adversary and random network
+/// faults. The adversary is a nemesis that watches the run to choose its faults. If `--nemesis` lists the adversary but
+/// no random network faults, every seed uses the adversary.
 const ADVERSARY_SEED_FRACTION: f64 = 0.5;
 
 impl TestSpec {
-    /// Returns the fault kinds that a swarm samples from. These are the kinds listed in `--nemesis`, or by default
-    /// every kind that the host can inject.
+    /// Returns the fault kinds that a swarm samples from. These are the kinds listed in `--nemesis`. If that option is
+    /// absent, the swarm uses all kinds, but includes clock skew only in simulated runs.
     pub(super) fn swarm_fault_kinds(&self) -> Vec<FaultKind> {
         let is_allowed = |kind: &FaultKind| {
             let is_possible = self.config.is_simulated() || *kind != FaultKind::ClockSkew;
@@ -28,8 +28,9 @@ impl TestSpec {
             .div_ceil(self.settings.nodes.len())
     }
 
-    /// Returns the settings for a cluster of the first `count` nodes. Each node gets the fewest clients that the
-    /// workload allows, but at least `clients_min`.
+    /// Returns the settings for a cluster of the first `count` nodes. The number of clients per node starts at
+    /// `clients_min`, and increases until the workload accepts the settings. It never exceeds the number that the test
+    /// specifies.
     pub(super) fn settings_for_cluster(&self, count: usize, clients_min: usize) -> Settings {
         let with_clients = |per_node: usize| Settings {
             nodes: self.settings.nodes[..count].to_vec(),
@@ -55,6 +56,7 @@ impl TestSpec {
         let allowed_kinds = self.swarm_fault_kinds();
         let mut excluded_kinds = FaultKind::ALL.to_vec();
         excluded_kinds.retain(|kind| !allowed_kinds.contains(kind));
+        // `is_made_by_adversary` is true for the network faults, which the adversary can also inject.
         let adversary_fraction = if self.config.adversary().is_none() {
             0.0
         } else if allowed_kinds.iter().any(|kind| kind.is_made_by_adversary()) {

@@ -1,4 +1,4 @@
-//! Types and parsers for option values.
+//! Types and parsers for the values of command-line options.
 
 use std::fmt;
 use std::str::FromStr;
@@ -30,8 +30,8 @@ impl fmt::Display for Concurrency {
     }
 }
 
-/// The value of `--nemesis`. This is a type alias because clap would treat a field that is declared as `Vec` as a
-/// repeated option.
+/// The value of `--nemesis`, a comma-separated list of fault names. The alias hides the `Vec` from clap, which would
+/// otherwise expect the option to be repeated once per name.
 pub type FaultNames = Vec<String>;
 
 pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
@@ -42,7 +42,8 @@ pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
     Ok(names.map(str::to_owned).collect())
 }
 
-/// Parses a value and validates it with `is_valid`. On failure, the error message includes `expected`.
+/// Parses a value and validates it with `is_valid`. `expected` describes the valid values, for use in the error
+/// message.
 fn parse_validated<T: FromStr>(
     text: &str,
     is_valid: impl FnOnce(&T) -> bool,
@@ -57,7 +58,7 @@ fn parse_positive_up_to(limit: Limit, text: &str) -> Result<u64, String> {
     parse_validated(text, is_valid, &format!("a positive integer up to {limit}"))
 }
 
-/// Parses a positive integer, which is either a duration in seconds or a number of runs.
+/// Parses a positive integer. Options that take a number of seconds or a number of runs use this parser.
 pub fn parse_positive(text: &str) -> Result<u64, String> {
     parse_positive_up_to(SECONDS_OR_RUNS, text)
 }
@@ -67,8 +68,8 @@ pub fn parse_node_count(text: &str) -> Result<u64, String> {
     parse_positive_up_to(NODES, text)
 }
 
-/// Checks that the number of client threads is within the limit. This cannot be checked during parsing, because the
-/// number depends on the node count and the workload.
+/// Checks that the number of client threads does not exceed `CLIENTS`. Parsing `--concurrency` cannot check this,
+/// because the total also depends on the node count and the workload.
 pub fn check_clients(settings: &Settings) -> Result<(), String> {
     let (clients, nodes) = (settings.concurrency, settings.nodes.len());
     if CLIENTS.is_exceeded_by(clients) {
@@ -119,7 +120,7 @@ pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
     Ok(Concurrency { count, per_node })
 }
 
-/// Parses a label, which must be a single line.
+/// Parses the value of `--label`, a name for the run. The name must be a single line.
 pub fn parse_label(text: &str) -> Result<String, String> {
     let text = text.trim();
     if text.is_empty() || text.contains(char::is_control) {
@@ -129,7 +130,7 @@ pub fn parse_label(text: &str) -> Result<String, String> {
 }
 
 /// Rejects arguments that begin with a typographic dash. Such an argument is usually an option that was copied from a
-/// web page, and it would otherwise be passed to the node.
+/// web page. Without this check, Eddy would not recognize the option, and would pass it to the node program.
 pub fn reject_typographic_dashes(arguments: &[String]) -> Result<(), String> {
     const DASHES: [(char, &str); 4] = [
         ('\u{2013}', "an en dash"),

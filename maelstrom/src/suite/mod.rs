@@ -1,8 +1,9 @@
-//! Defines suites. A suite combines the options of a test with targets for its metrics. A target is either a *limit*,
-//! which Fly.io sets, or a *goal*, which the suite's author sets (`ours` in the example below).
+//! Defines suites. A suite is a test configuration together with targets for the test's metrics. There are two kinds of
+//! targets. A *limit* is set by Fly.io for one of its challenges. A *goal* is set by the suite's author, in the table
+//! `ours` (see the example below).
 //!
-//! A suite runs on Eddy, on Maelstrom or on both, with the same program and the same options. The built-in suites are
-//! the challenges with their official options. Users can write their own suites in the same format:
+//! A suite runs on Eddy, on Maelstrom or on both, with the same program and the same options. The built-in suites
+//! include Fly.io's challenges with their official options. Users can write their own suites in the same format:
 //!
 //! ```toml
 //! [[suite]]
@@ -43,7 +44,7 @@ pub struct Suite {
     /// The node's arguments.
     #[serde(default, deserialize_with = "words")]
     pub args: Vec<String>,
-    /// The options of `eddy test`.
+    /// The command-line options to pass to `eddy test`.
     #[serde(deserialize_with = "words")]
     pub options: Vec<String>,
     /// The limits that Fly.io sets.
@@ -56,8 +57,8 @@ pub struct Suite {
     /// How a missed goal is treated.
     #[serde(skip)]
     pub goal_policy: GoalPolicy,
-    /// Whether the program is one of the solutions that ship with Eddy (either the final solution or the simple
-    /// one-file version).
+    /// Whether the program is this project's final solution to the challenge, or the simple one-file version of that
+    /// solution.
     #[serde(skip)]
     pub is_final_or_simple_solution: bool,
 }
@@ -65,15 +66,15 @@ pub struct Suite {
 /// How a missed goal is treated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum GoalPolicy {
-    /// A miss fails the suite.
+    /// A missed goal fails the suite.
     #[default]
     Enforced,
-    /// A miss fails the suite in simulation. In real time, this variant behaves like [`GoalPolicy::Shown`], because our
-    /// own goals leave no slack for jitter.
+    /// A missed goal fails the suite in simulated runs. In real-time runs, this variant behaves like
+    /// [`GoalPolicy::ReportOnly`], because the built-in goals are too tight to allow for timing jitter.
     EnforcedInSimulation,
-    /// A miss is reported, but does not fail the suite.
+    /// A missed goal is reported, but does not fail the suite.
     ReportOnly,
-    /// A miss is ignored, because the goals were set for another program.
+    /// A missed goal is ignored, because the goals were set for a different program than the one under test.
     Waived,
 }
 
@@ -87,7 +88,8 @@ impl GoalPolicy {
     }
 }
 
-/// Deserializes arguments from a list, or from a string that is split using shell rules.
+/// Deserializes command-line arguments, given either as a list or as a single string. A string is split into words as a
+/// shell would split it.
 fn words<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
@@ -116,7 +118,7 @@ impl Suite {
     ///
     /// # Errors
     ///
-    /// Returns an error that lists the existing suites if none matches.
+    /// Returns an error if no suite matches. The error lists the existing suites.
     pub fn named(name: &str) -> Result<Vec<Suite>> {
         Suite::select(Suite::parse(SUITES).context("suites.toml")?, name)
     }
@@ -153,12 +155,13 @@ impl Suite {
         Ok(file.suite)
     }
 
-    /// Returns the suites that `name` selects: a full name, a prefix that ends before a hyphen, a challenge number such
-    /// as `3d` or `3`, or `all`. The official challenges come first.
+    /// Returns the suites that match `name`, with the official challenges first. `name` can be a suite's full name, a
+    /// challenge number such as `3d` or `3`, or `all`. It can also be the part of a name before a hyphen: `broadcast`
+    /// matches `broadcast-3d`, for example.
     ///
     /// # Errors
     ///
-    /// Returns an error that lists the existing suites if none matches.
+    /// Returns an error if no suite matches. The error lists the existing suites.
     pub fn select(suites: Vec<Suite>, name: &str) -> Result<Vec<Suite>> {
         let known_names: Vec<String> = suites.iter().map(|suite| suite.name.clone()).collect();
         let challenges: Vec<String> = suites
@@ -205,9 +208,11 @@ impl Suite {
         Some(challenge.trim_end_matches(char::is_alphabetic))
     }
 
-    /// Filters built-in suites for a program other than our final solution. Keeps only the official tests if there are
-    /// any. Otherwise, keeps only the suites without node arguments, because such arguments are specific to our
-    /// solution. If every suite has arguments, keeps them all.
+    /// Filters built-in suites for use with a program other than this project's final solution.
+    ///
+    /// If any of the suites are official challenges, keeps only those. Otherwise, drops the suites that pass arguments
+    /// to the node, because only the final solution understands those arguments. If that would drop every suite, keeps
+    /// them all.
     pub fn filter_for_other_program(mut suites: Vec<Suite>) -> Vec<Suite> {
         if suites.iter().any(|suite| suite.challenge.is_some()) {
             suites.retain(|suite| suite.challenge.is_some());
@@ -232,7 +237,7 @@ impl Suite {
         self.challenge.as_deref().unwrap_or(&self.name)
     }
 
-    /// Returns the path of a built-in suite's lesson, relative to the project root.
+    /// Returns the path of the lesson (the challenge's README) for a built-in suite, relative to the project root.
     pub fn lesson(&self) -> String {
         format!("challenges/{}/README.md", self.bin)
     }
@@ -264,6 +269,7 @@ mod tests {
         let suites = Suite::named("all").unwrap();
         let names: BTreeSet<&String> = suites.iter().map(|suite| &suite.name).collect();
         assert_eq!(names.len(), suites.len());
+        // Fly.io has 14 challenges, counting parts such as 3a and 3b separately.
         let (official, others) = suites.split_at(14);
         assert!(official.iter().all(|suite| suite.challenge.is_some()));
         assert!(others.iter().all(|suite| suite.challenge.is_none()));

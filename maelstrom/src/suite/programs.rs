@@ -1,4 +1,7 @@
-//! Locates the node programs of suites, and adapts the built-in suites to other programs.
+//! Locates the node programs for test suites, and adapts the built-in suites to the program that the user chooses.
+//!
+//! Eddy ships with a *bundled* program for each challenge. The challenge's lesson develops a solution in *steps*, and
+//! the bundled program can run each step. By default, it runs the *final solution*.
 
 use std::path::{Path, PathBuf};
 
@@ -6,11 +9,10 @@ use anyhow::{Context, Result};
 
 use super::{GoalPolicy, Suite};
 
-/// The node options that select a lesson step. A lesson improves its solution in steps, and each solution that ships
-/// with Eddy contains the code for every step.
+/// The command-line options that tell a bundled program which step to run.
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 
-/// The node arguments that select the bundled one-file solution.
+/// The arguments that make a bundled program run the simple solution, which fits in one file.
 pub const ONE_FILE_ARGS: [&str; 2] = ["--strategy", "simple"];
 
 /// Returns whether a node argument is an option that selects a lesson step.
@@ -20,8 +22,9 @@ pub fn selects_step(word: &str) -> bool {
 }
 
 impl Suite {
-    /// Adapts built-in suites to the user's `--bin`, `--bin-dir` and node arguments. The arguments and goals of these
-    /// suites apply only to our final solution.
+    /// Adapts built-in suites to the user's `--bin`, `--bin-dir` and node arguments. A built-in suite can have node
+    /// arguments and performance goals of its own. Both are meant only for the final solution, so they are not applied
+    /// to other programs.
     pub fn adapt(
         mut suites: Vec<Suite>,
         bin: Option<&Path>,
@@ -49,10 +52,10 @@ impl Suite {
     }
 }
 
-/// Returns the directory of this executable. In both release archives and local builds, this directory also contains
-/// the bundled solutions.
+/// Returns the directory of this executable. The bundled programs are in the same directory, both in a release archive
+/// and in a local build.
 pub fn directory_of_eddy() -> Result<PathBuf> {
-    // Resolve symlinks, because the `eddy` on the PATH may be a symlink into the unpacked archive.
+    // Resolve symlinks, because the `eddy` on the PATH may be a symlink into an unpacked release archive.
     let mut path = std::env::current_exe()
         .and_then(std::fs::canonicalize)
         .context("the path of eddy itself")?;

@@ -1,5 +1,5 @@
-//! The strategies that `eddy test NAME --swarm` uses to search a solution for bugs. A swarm consists of many short
-//! runs, in each of which the seed chooses the cluster and the faults.
+//! The strategies that `eddy test NAME --swarm` uses to find bugs in a solution. A *swarm* consists of many short runs.
+//! Each run has its own seed, which determines the cluster and the faults.
 
 use super::Suite;
 use crate::nemesis::Adversary;
@@ -19,12 +19,12 @@ pub enum Strategy {
     /// Uses the adversary, a nemesis that watches the run to choose its faults. Finds bugs that require a specific
     /// sequence of events.
     Adversary,
-    /// Injects faults at random. Finds shallow bugs sooner than the adversary does, and uses all of the workload's
+    /// Injects faults at random. Finds shallow bugs sooner than the adversary does, and exercises all of the workload's
     /// operations.
     RandomFaults,
-    /// Finds races between concurrent requests within a node.
+    /// Sends many concurrent requests, without faults. Finds race conditions within a node.
     HighLoad,
-    /// Serves as a control after an inconclusive run, by checking whether the cluster works without faults.
+    /// Injects no faults. After an inconclusive run, this strategy checks whether the cluster works at all.
     NoFaults,
 }
 
@@ -43,11 +43,12 @@ impl Strategy {
 pub struct Requirements {
     /// The maximum cluster size, request rate and run duration that the workload specifies for a swarm.
     pub scale: Scale,
-    /// The number of nodes in the suite.
+    /// The number of nodes in the suite (the named test that the swarm is based on).
     pub nodes: usize,
     /// The suite's faults, plus the faults that the user requested.
     pub faults: Vec<String>,
-    /// Whether messages may be lost even if `faults` does not include partitions.
+    /// Whether the solution must tolerate partitions, regardless of `faults`. For example, an earlier part of the same
+    /// challenge may have required partition tolerance.
     pub has_partitions: bool,
 }
 
@@ -56,7 +57,8 @@ impl Requirements {
     pub fn rotation(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
         let scale = self.scale;
-        // Each sequence has an odd length, so that every strategy gets both odd and even seeds.
+        // Runs whose seed is a multiple of 4 also use `--preempt`. Each sequence has an odd length, so that every
+        // strategy gets some of those seeds.
         match (self.nodes, self.loses_messages(), scale.has_leader) {
             (1, ..) if self.faults.is_empty() => &[H],
             (1, ..) | (_, false, _) => &[R, H, R],
@@ -71,8 +73,8 @@ impl Requirements {
         self.has_partitions || self.faults.iter().any(drops_messages)
     }
 
-    /// Returns the options of a strategy. Sizes and latencies are upper bounds, and each seed samples its own values
-    /// within them.
+    /// Returns the test options for a strategy. The node count, the client count and the latency are upper bounds. Each
+    /// run samples its own values up to those bounds.
     pub fn config(&self, strategy: Strategy) -> TestConfig {
         let scale = self.scale;
         let nodes = if self.nodes == 1 {
@@ -109,7 +111,7 @@ impl Requirements {
             }
             Strategy::Adversary => build_config(nodes, 2, rate / 2, seconds),
             Strategy::RandomFaults => build_config(nodes, 4, rate, seconds),
-            // Run longer, because the initial election uses up part of the time.
+            // Run for 3 s instead of 1 s, because the initial election uses up part of the time.
             Strategy::HighLoad if scale.has_leader => {
                 with_latency(2, build_config(nodes.min(3), 8, 150, 3))
             }
@@ -142,8 +144,8 @@ impl Requirements {
 }
 
 impl Suite {
-    /// Returns whether this suite inherits the requirement to tolerate partitions from an earlier part of the same
-    /// challenge.
+    /// Returns whether an earlier part of the same challenge has partitions. If so, a solution for this suite must
+    /// tolerate partitions too. For example, challenge 3d inherits this requirement from 3c.
     pub fn inherits_partition_tolerance(&self) -> bool {
         let group = self.challenge_group();
         official_tests().iter().any(|other| {
@@ -161,7 +163,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns the faults of all strategies for five nodes.
+    /// Returns the distinct fault lists that the strategies use on five nodes, sorted and separated by ` | `. A
+    /// strategy without faults contributes an empty list.
     fn faults(requested: &[&str], has_partitions: bool) -> String {
         let requirements = Requirements {
             scale: Scale::SMALL,

@@ -1,5 +1,5 @@
-//! Prints the output of a command such as `eddy test 3c`: whether the challenge is solved, the metrics, the diagnosis,
-//! and the next steps.
+//! Prints the outcome of a challenge, for a command such as `eddy test 3c`. The output says whether the challenge is
+//! solved, explains any failure, shows the metrics, and suggests what to run next.
 
 use std::iter::repeat;
 
@@ -20,20 +20,22 @@ use crate::table::{Table, align_columns, wrap_text};
 /// The maximum number of warning kinds to show.
 const WARNINGS_MAX: usize = 3;
 
-/// The terminal report on the user's attempt at a challenge, with one job (a test and its seeds) and one result for
-/// each part of the challenge, such as 3a and 3b.
+/// The terminal report on the user's attempt at a challenge. A challenge may have several *parts*, such as 3a and 3b.
 pub struct ChallengeReport<'a> {
     pub challenge: &'a Challenge,
     /// The options that the user passed.
     pub config: &'a TestConfig,
     pub reporting: &'a Reporting,
+    /// One job for each part. A job is a test and the seeds to run it with.
     pub jobs: &'a [Job],
+    /// One result for each part, in the same order as `jobs`.
     pub results: &'a [SuiteResult],
 }
 
 impl ChallengeReport<'_> {
-    /// Prints a line for each part, and then the details of the part at `detail_index`, if any.
+    /// Prints a one-line assessment of each part. If `detail_index` selects a part, also prints that part's details.
     pub fn print(&self, detail_index: Option<usize>) {
+        // A search for bugs (`--swarm`) has its own report.
         if let Purpose::Search(strategies) = &self.jobs[0].purpose {
             let screen = SwarmReport {
                 name: &self.challenge.name,
@@ -54,6 +56,7 @@ impl ChallengeReport<'_> {
             self.print_headline(index, line);
         }
         if let Some(index) = detail_index {
+            // Repeat the headline above the details, unless it was the last line printed.
             if index + 1 < card.lines.len() {
                 print("");
                 self.print_headline(index, &card.lines[index]);
@@ -62,7 +65,7 @@ impl ChallengeReport<'_> {
         }
     }
 
-    /// Prints the assessment of one part in one line.
+    /// Prints one line that says whether the part at `index` is solved.
     fn print_headline(&self, index: usize, line: &ScorecardLine) {
         let result = &self.results[index];
         let assessment = result.assessment();
@@ -85,7 +88,7 @@ impl ChallengeReport<'_> {
     fn format_details(&self, index: usize, line: &ScorecardLine) -> String {
         let (result, spec) = (&self.results[index], &self.jobs[index].spec);
         let assessment = result.assessment();
-        // The details describe one run: the run that best shows the failure, or else the first run.
+        // The details describe a single run. Pick the run that shows the failure best, or the first run if none failed.
         let featured_run = result.runs.get(result.failing_run_index().unwrap_or(0));
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrap_text(reason, "")));
         remarks.extend(featured_run.and_then(crash_details));
@@ -101,8 +104,9 @@ impl ChallengeReport<'_> {
                     .map(str::to_owned),
             );
         }
-        // Caveats about the request rate and the machine's load are irrelevant if the program is incorrect. In that
-        // case, note only whether the user's options changed the test.
+        // A caveat is a note that qualifies the result. If the program has a bug, caveats about the request rate or the
+        // machine's load are irrelevant. The only caveat that still matters is that the user's options changed the
+        // test.
         let caveat = if result.is_correct() {
             result.caveat()
         } else {
@@ -133,7 +137,7 @@ impl ChallengeReport<'_> {
         parts.join("\n").trim_end().to_owned()
     }
 
-    /// Returns suggested commands to run next, each followed by its purpose as a shell comment.
+    /// Returns the commands that the user could run next. Most end with a shell comment that says what they do.
     fn next_steps(
         &self,
         spec: &TestSpec,
@@ -156,8 +160,8 @@ impl ChallengeReport<'_> {
         );
         let steps = match result.assessment() {
             Assessment::Solved => {
-                // Suggest a swarm (a search over many randomized runs) on the harness that was just used, because a
-                // program that ran in real time may not work in simulation.
+                // Suggest a swarm, which is a search over many randomized runs. A program that has only run in real
+                // time may not work in simulation. For such a program, suggest a real-time swarm (`--bench eddy`).
                 let (flags, duration) = match result.bench {
                     Bench::Simulated => ("--swarm", "a minute"),
                     _ => ("--swarm --bench eddy", "three minutes"),
@@ -180,6 +184,7 @@ impl ChallengeReport<'_> {
             {
                 Vec::new()
             }
+            // Maelstrom's checker crashed on these histories, but Eddy's checker accepts them.
             Assessment::Inconclusive(_) if result.runs.iter().all(|run| run.is_valid_in_eddy) => {
                 vec![Some(protocol_command)]
             }
@@ -218,6 +223,7 @@ impl ChallengeReport<'_> {
     }
 }
 
+/// Returns the table of metrics, or `None` if no run has any metrics.
 fn format_metrics(line: &ScorecardLine, result: &SuiteResult) -> Option<String> {
     result.runs.iter().find_map(RunResult::metrics)?;
     let mut metrics = Vec::new();
@@ -242,7 +248,7 @@ fn format_metrics(line: &ScorecardLine, result: &SuiteResult) -> Option<String> 
     Some(table.to_text())
 }
 
-/// Returns the options that specify the program and its arguments.
+/// Returns the command-line options that name the user's program and its arguments.
 fn program_options(config: &TestConfig) -> String {
     let program = TestConfig {
         bin: config.bin.clone(),
@@ -252,15 +258,16 @@ fn program_options(config: &TestConfig) -> String {
     program.to_shell()
 }
 
-/// Returns whether the nodes refuse or ignore requests, or send malformed messages. Shrinking the run to a minimal
-/// failing case would not help to explain such a failure.
+/// Returns whether the nodes refuse requests, ignore requests or send malformed messages. Such a failure would be no
+/// easier to understand in a smaller run, so `--shrink` is not suggested.
 fn breaks_protocol(run: &RunResult) -> bool {
     let mut kinds = run.warnings.iter().map(|warning| warning.kind);
+    // The anomaly `stats` means that some type of operation never succeeded.
     run.anomalies.contains("stats")
         || kinds.any(|kind| kind == WarningKind::ErrorReply || kind.is_violation())
 }
 
-/// Returns the challenge after this one.
+/// Returns the challenge that follows `suite` in the official order, if any.
 fn next_challenge(suite: &Suite) -> Option<Suite> {
     let official_suites = Suite::official().into_iter();
     official_suites
@@ -268,8 +275,9 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
         .nth(1)
 }
 
-/// Returns an aborted run's explanation without its first line and that line's indented continuation, which the
-/// assessment already quotes. The harness has already truncated any node output in the explanation.
+/// If a bug aborted the run, returns the details from the run's explanation. The assessment already quotes the
+/// explanation's first line and any indented lines directly below it, so those lines are left out. Any node output in
+/// the explanation has already been truncated.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     let report = run
         .explanation
@@ -283,7 +291,7 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
-/// Returns one line per kind of warning, up to [`WARNINGS_MAX`].
+/// Returns one line per kind of warning, for at most [`WARNINGS_MAX`] kinds.
 fn format_warnings(result: &SuiteResult) -> Vec<String> {
     unreported_warnings(result)
         .take(WARNINGS_MAX)
@@ -291,12 +299,12 @@ fn format_warnings(result: &SuiteResult) -> Vec<String> {
         .collect()
 }
 
-/// Returns the first warning of each kind, except for warnings that the assessment's reason already quotes.
+/// Returns the first warning of each kind. Skips any warning that is already quoted in the reason for the assessment.
 pub(super) fn unreported_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
     let assessment = result.assessment();
     result.first_warnings().into_iter().filter(move |warning| {
-        // The reason may quote the warning's error with a different prefix, so compare only the end of the warning's
-        // first line.
+        // `warning.first` describes the warning's first occurrence. The reason may quote the same error with a
+        // different prefix, so compare only the text after the last colon of the first line.
         let line = warning.first.lines().next().unwrap_or_default();
         let suffix = line.rsplit_once(": ").map_or(line, |(_, suffix)| suffix);
         !assessment

@@ -1,6 +1,8 @@
-//! Writes the JSON output of `eddy suite`. `eddy scorecard` uses the same format for its runs.
+//! Writes the JSON output of `eddy suite`. The output of `eddy scorecard` describes runs in the same format.
 //!
-//! A suite is a named test of one program, with targets for its metrics.
+//! A *suite* is a named test of one program. It can bound a metric in two ways: with a *limit*, which Fly.io's
+//! challenge sets, or with a *goal*, which the suite's author sets. A metric's *target* is the strictest bound that
+//! applies.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,11 +14,12 @@ use serde_json::{Value as Json, json};
 
 use crate::results::{Metric, RunResult, SuiteResult};
 
-/// Writes the results of suites to `path`, or by default to a new file in `store/suites`. Returns the path.
+/// Writes the results of suites to `path`. If `path` is `None`, writes to a new file in `store/suites`. Returns the
+/// path of the file.
 ///
 /// # Errors
 ///
-/// Returns an error that includes the path if the file cannot be written.
+/// Returns an error if the file cannot be written. The error message includes the path.
 pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
     let name = ZonedDateTime::now()
         .strftime("%Y%m%dT%H%M%S.%3f%z.json")
@@ -31,7 +34,7 @@ pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
 ///
 /// # Errors
 ///
-/// Returns an error that includes the path if the file cannot be written.
+/// Returns an error if the file cannot be written. The error message includes the path.
 pub fn write_file(path: &Path, text: &str) -> Result<()> {
     path.parent()
         .map_or(Ok(()), std::fs::create_dir_all)
@@ -47,6 +50,7 @@ fn suite_to_json(result: &SuiteResult) -> Json {
         .filter_map(|metric| Some((metric.name(), suite.target(metric)?)))
         .collect();
     let has_metrics = result.runs.iter().any(|run| run.metrics().is_some());
+    // Report the configured request rate. If a run fell far short of that rate, report both, as in "40 of 100".
     let rate = match (&result.settings, result.actual_rate_if_low()) {
         (Some(settings), Some(actual_rate)) => format!("{actual_rate:.0} of {}", settings.rate),
         (Some(settings), None) if has_metrics => settings.rate.to_string(),

@@ -22,11 +22,11 @@ pub struct Case {
 
 enum CaseOutcome {
     Passed,
-    /// The run was checked and failed.
+    /// The run completed, but did not pass its checks.
     Failed(String),
     /// The run aborted.
     Error(String),
-    /// The suite was skipped, so nothing ran.
+    /// The test suite that this run belongs to was skipped, so nothing ran.
     Skipped(String),
 }
 
@@ -41,7 +41,7 @@ impl Case {
         }
     }
 
-    /// Creates the test case for a run that has no verdict.
+    /// Creates the test case for a run that aborted before it had a verdict.
     fn aborted(name: &str, failure_text: &str) -> Case {
         Case::new(
             name,
@@ -78,8 +78,9 @@ impl Case {
     }
 }
 
-/// Returns a test case for each seed of a test that has no performance targets. If `is_incomplete` is set, adds one
-/// test case with an error, which represents the runs that did not finish.
+/// Returns a test case for each run of `job`, named after the run's seed. The job has no performance targets, so a case
+/// fails only if its run found a bug. If `is_incomplete` is true, one extra case reports an error on behalf of all the
+/// runs that did not finish.
 pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Case> {
     let case = |run: &RunResult| {
         Case::from_run(
@@ -93,11 +94,14 @@ pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Cas
     runs.iter().map(case).chain(placeholder).collect()
 }
 
-/// Returns a test case for each run of each suite. Adds a test case for each suite that was skipped or interrupted.
+/// Returns a test case for each run of each test suite. A suite that was skipped or interrupted gets one extra case
+/// that says so.
 pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
     let mut cases = Vec::new();
     for result in results {
         let name = format!("{} on {}", result.suite.name, result.bench.name());
+        // If a suite's result is inconclusive, report all its runs as failed. The exception is a suite that was merely
+        // slow because the machine was overloaded.
         let inconclusive_reason = match Assessment::from_runs(&result.suite, &result.runs) {
             Assessment::Inconclusive(reason) if !result.is_excused_by_overload() => {
                 Some(format!("Inconclusive: {reason}"))
@@ -196,7 +200,7 @@ fn host_name() -> String {
         .unwrap_or_else(|| "localhost".to_owned())
 }
 
-/// Replaces the characters that XML does not allow.
+/// Replaces each character that XML does not allow with U+FFFD, the replacement character.
 fn sanitize_xml(text: &str) -> String {
     let is_control = |c: char| c.is_control() && !"\n\t".contains(c);
     let is_forbidden = |c| is_control(c) || "\u{fffe}\u{ffff}".contains(c);

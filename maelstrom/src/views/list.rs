@@ -8,8 +8,8 @@ use crate::report::RunRecord;
 use crate::results::{Metric, StoredRun, exported_status, format_metric_or_dash};
 use crate::table::Table;
 
-/// Returns a line for each run, with the cause of any failure. `omitted_count` is the number of older runs that are not
-/// listed.
+/// Formats the runs as a table with one row per run. A failed run's row is followed by the cause of the failure.
+/// `omitted_count` is the number of older runs that are not listed.
 pub fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
     let header = [
         "run",
@@ -51,7 +51,7 @@ fn cells(path: &Path, run: &StoredRun) -> [String; 7] {
     ]
 }
 
-/// Returns a JSON object for each run. Unknown values are `null`.
+/// Returns a JSON array with one object per run. Unknown values are `null`.
 pub fn to_json(runs: &[(&PathBuf, StoredRun)]) -> Json {
     let run_to_json = |(path, run): &(&PathBuf, StoredRun)| {
         let record = run.record.as_ref();

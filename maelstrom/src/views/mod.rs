@@ -1,4 +1,5 @@
-//! Formats results for the CLI commands. A view chooses rows and columns, but does not run or assess anything.
+//! Formats results for the CLI commands. Each submodule is a *view*: it chooses the rows and columns to show, but does
+//! not run tests or decide whether they passed.
 
 pub mod challenge;
 pub mod json;
@@ -19,8 +20,8 @@ use crate::results::SuiteResult;
 use crate::spec::TestSpec;
 use crate::table::Table;
 
-/// Adds notes to the table: the reason why the program did not solve the test, any caveats about the result, and the
-/// command that replays the failed run.
+/// Adds notes about a result to the table. The notes say why the program did not pass, and list any caveats. If a run
+/// failed, they also give the run's replay command and the path of its report.
 fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.push_note(reason);

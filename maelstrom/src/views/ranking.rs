@@ -1,7 +1,9 @@
-//! Formats a comparison of several programs on one official test, as a table, a chart or JSON.
+//! Formats a *ranking* as a table, a chart or JSON. A ranking compares how several programs perform in the test that
+//! Fly.io specifies for a challenge.
 //!
-//! A ranking compares the user's programs with the *steps* of our lesson for the challenge. Each step is a program, and
-//! the last steps are our two solutions: a short *one-file* solution and a more robust *hardened* solution.
+//! The programs are the user's own programs and this project's reference programs. The reference programs come from the
+//! challenge's *lesson*, a tutorial that builds a solution in *steps*. Each step is a complete program. The last steps
+//! are the two final solutions: a short *one-file* solution and a more robust *hardened* solution.
 
 use std::path::{Path, PathBuf};
 
@@ -20,7 +22,8 @@ const NAME_CHARS_MAX: usize = 22;
 
 /// The results of several programs.
 pub struct Ranking {
-    /// The challenges that share the test, such as 3d and 3e. There is at least one.
+    /// The test suite of each challenge in the ranking. There is at least one suite. There are several if challenges
+    /// share a test and differ only in their limits, as 3d and 3e do.
     suites: Vec<Suite>,
     /// A one-line description of the test's options.
     conditions: String,
@@ -29,15 +32,18 @@ pub struct Ranking {
 
 /// The runs of one program.
 struct Entry {
+    /// The program's name in the table and in the JSON.
     name: String,
-    /// The label that replaces the name in the chart.
+    /// The program's name in the chart.
     label: String,
+    /// Whether this is the user's program (`Kind::Own`), a final solution or an earlier step of the lesson.
     kind: Kind,
     result: SuiteResult,
 }
 
 impl Entry {
-    /// Creates the entry for a step of our lesson. The label of a solution includes the flags that select it.
+    /// Creates the entry for a step of the lesson. If the step is a final solution, its label includes the command-line
+    /// flags that select that solution.
     fn of_step(step: &Reference, result: SuiteResult) -> Entry {
         let flags = step.args.join(" ");
         let (kind, label) = if step.is_one_file_solution() {
@@ -57,6 +63,8 @@ impl Entry {
         }
     }
 
+    /// Returns the minimum, median and maximum of `metric` over this program's runs, in the form that the chart uses.
+    /// Returns `None` if no run measured the metric.
     fn metric_range(&self, metric: &Metric) -> Option<Span> {
         let Spread { min, median, max } = Spread::from_runs(&self.result.runs, metric)?;
         Some(Span {
@@ -79,6 +87,7 @@ impl Entry {
         }
     }
 
+    /// Assesses whether this program's runs solve the challenge of `suite`.
     fn assessment(&self, suite: &Suite) -> Assessment {
         let result = SuiteResult {
             suite: suite.clone(),
@@ -89,8 +98,8 @@ impl Entry {
 }
 
 impl Ranking {
-    /// Creates the ranking of the user's programs and the steps of our lesson. `results` has an entry for each of
-    /// `programs`, followed by an entry for each of `steps`.
+    /// Creates a ranking of the user's `programs` and the lesson's `steps`. `results` must hold one result per program,
+    /// followed by one result per step.
     pub fn new(
         suites: Vec<Suite>,
         conditions: String,
@@ -132,7 +141,7 @@ impl Ranking {
         )
     }
 
-    /// Describes how the numbers were measured.
+    /// Describes how the metrics were measured: the number of runs, and the test harness (`Bench`) that ran them.
     fn methodology(&self) -> String {
         let find_bench = |is_user_program: bool| {
             let mut entries = self.entries.iter();
@@ -166,7 +175,7 @@ impl Ranking {
         self.suites.iter().filter(|suite| !suite.limits.is_empty())
     }
 
-    /// Returns the table, sorted by messages per operation in descending order.
+    /// Returns the table. The program with the most messages per operation comes first.
     pub fn to_text(&self) -> String {
         let mut header = vec!["  program".to_owned()];
         header.extend(Metric::MAIN.iter().map(|metric| metric.name().to_owned()));
@@ -222,11 +231,12 @@ impl Ranking {
         text.trim_end().to_owned()
     }
 
-    /// Returns the reason why each of the user's programs fails each challenge, followed by the caveats for all
-    /// programs. An incorrect program fails every challenge for the same reason, so that reason is listed once.
+    /// Returns the notes to print below the table. The first notes explain why the user's programs fail a challenge.
+    /// The remaining notes are caveats about the results of any program.
     fn failure_reasons(&self) -> Vec<String> {
         let mut reasons = Vec::new();
         for entry in self.entries.iter().filter(|entry| entry.kind == Kind::Own) {
+            // A program with a bug fails every challenge for the same reason, so report only the first challenge.
             let count = if entry.result.is_correct() {
                 self.suites.len()
             } else {
@@ -245,8 +255,8 @@ impl Ranking {
         reasons
     }
 
-    /// Returns the chart, with msgs/op on the x-axis and one panel for each latency metric. A program without metrics
-    /// is omitted.
+    /// Returns the chart. It has one panel for each latency metric, and each panel plots that latency against messages
+    /// per operation. A program without metrics is omitted.
     pub fn to_svg(&self) -> String {
         let [msgs_per_op, latencies @ ..] = &Metric::MAIN;
         let point = |entry: &Entry| {

@@ -1,8 +1,9 @@
-//! Summarizes how a cluster recovered from faults across several runs: counts by status, the worst times, and notes.
+//! Summarizes the recovery checks of several runs: the number of runs with each status, the longest times, and any
+//! warnings.
 //!
-//! Eddy's recovery check tests whether a cluster returns to full service after its faults end. It also measures the
-//! *failover* time, which is how long the majority takes to accept writes after a minority of the nodes goes down or is
-//! cut off.
+//! Eddy's *recovery check* tests whether a cluster returns to full service after its faults end. The check also injects
+//! *outages*, in which a minority of the nodes is down or cut off. The *failover time* is the time from the start of an
+//! outage until the majority accepts writes again.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use serde_json::{Value as Json, json};
 
 use crate::results::RunResult;
 
-/// The recovery warnings that do not prove a bug, each with its label.
+/// Recovery warnings that do not prove a bug. The summary prints them as notes, with these labels.
 const WARNING_LABELS: [(WarningKind, &str); 6] = [
     (WarningKind::LateValues, "slow"),
     (WarningKind::SlowRecovery, "slow"),
@@ -22,18 +23,18 @@ const WARNING_LABELS: [(WarningKind, &str); 6] = [
     (WarningKind::AbortedCheck, "recovery unknown"),
 ];
 
-/// A view of the recovery check results in several runs.
+/// The runs whose recovery checks are summarized.
 pub(super) struct Recoveries<'a>(pub &'a [RunResult]);
 
 impl Recoveries<'_> {
-    /// Returns a success message if the cluster recovered in every run.
+    /// Returns a success message if there is at least one run and every run has the status `Recovered`.
     pub fn success_message(&self) -> Option<&'static str> {
         let text = "Recovered: after the faults, the cluster accepted writes and had every acknowledged value.";
         (self.count_with_status(RecoveryStatus::Recovered) == self.0.len().max(1)).then_some(text)
     }
 
-    /// Describes the number of runs with each status, and the worst recovery and failover times. Returns `None` if the
-    /// cluster did not recover in any run.
+    /// Returns a summary: the number of runs with each status, and the longest recovery and failover times. Returns
+    /// `None` if there is no run in which the cluster recovered.
     pub fn summary(&self) -> Option<String> {
         let (time, seed) = self.worst_time()?;
         let counts = [
@@ -66,7 +67,8 @@ impl Recoveries<'_> {
         Some(text)
     }
 
-    /// Returns a line for each kind of warning in `WARNING_LABELS` that occurred, with the first example.
+    /// Returns one note for each kind of warning in `WARNING_LABELS` that occurred. A note counts the affected runs and
+    /// quotes the first occurrence of the warning.
     pub fn notes(&self) -> impl Iterator<Item = String> {
         WARNING_LABELS.into_iter().filter_map(|(kind, label)| {
             let mut affected_runs = self
@@ -82,7 +84,7 @@ impl Recoveries<'_> {
         })
     }
 
-    /// Returns the counts and the worst times as JSON.
+    /// Returns the counts, the longest times and the notes as JSON.
     pub fn to_json(&self) -> Json {
         let worst = self.worst_time();
         json!({
@@ -109,7 +111,8 @@ impl Recoveries<'_> {
             .count()
     }
 
-    /// Returns the longest recovery time among the runs that recovered, and the first seed with that time.
+    /// Returns the longest recovery time and the seed of that run. Only runs with the status `Recovered` or `Slow`
+    /// count. If several runs tie, the first one is chosen.
     fn worst_time(&self) -> Option<(Duration, u64)> {
         self.0
             .iter()
@@ -120,11 +123,13 @@ impl Recoveries<'_> {
             .max_by_key(|(time, _)| *time)
     }
 
+    /// Returns one entry per outage, whether or not the failover succeeded.
     fn failovers(&self) -> impl Iterator<Item = &Failover> {
         self.checked_recoveries()
             .flat_map(|recovery| &recovery.failovers)
     }
 
+    /// Returns the times of the successful failovers.
     fn failover_times(&self) -> impl Iterator<Item = Duration> {
         self.failovers().filter_map(|failover| failover.time)
     }

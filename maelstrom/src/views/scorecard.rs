@@ -1,7 +1,7 @@
 //! Renders the scorecard as text, Markdown or JSON.
 //!
-//! The scorecard shows which of Fly.io's challenges the user's programs solve. It compares their metrics with Fly.io's
-//! limits and with this project's reference solutions.
+//! The scorecard shows which of Fly.io's challenges the user has solved. It compares the metrics of the user's programs
+//! with Fly.io's limits, and with the metrics of this project's reference solutions.
 
 use std::collections::BTreeMap;
 
@@ -25,13 +25,14 @@ pub struct Scorecard {
 
 /// A challenge on the scorecard.
 pub(super) struct ScorecardLine {
-    /// The challenge's built-in test. Its node arguments are those of our solution, not those of the user's program.
+    /// The built-in test for the challenge. `suite.args` holds the arguments for our reference solution, not for the
+    /// user's program.
     pub suite: Suite,
     /// The user's attempt, or `None` if the user has no program for the challenge.
     pub attempt: Option<Attempt>,
 }
 
-/// The runs of a program for a challenge.
+/// The user's program for a challenge, and the results of its runs.
 pub(super) struct Attempt {
     pub program: String,
     pub result: SuiteResult,
@@ -89,8 +90,8 @@ impl ScorecardLine {
         self.assessment()?.reason().map(str::to_owned)
     }
 
-    /// Returns a comparison for each of `metrics`, and for every metric that has a limit. Each comparison uses the
-    /// worst value in any run.
+    /// Returns a comparison for every metric that either has a limit or is listed in `metrics`. Each comparison uses
+    /// the metric's worst value across all runs.
     pub(super) fn comparisons(&self, metrics: &[Metric]) -> Vec<Comparison> {
         let Some(result) = self.result() else {
             return Vec::new();
@@ -116,7 +117,7 @@ impl ScorecardLine {
             .collect()
     }
 
-    /// Returns whether the test has several nodes. Messages and latencies are worth comparing only in that case.
+    /// Returns whether the test has several nodes. Message counts and latencies are worth comparing only in that case.
     pub(super) fn has_multiple_nodes(&self) -> bool {
         let settings = self.result().and_then(|result| result.settings.as_ref());
         settings.is_some_and(|settings| settings.nodes.len() > 1)
@@ -131,7 +132,8 @@ impl ScorecardLine {
         self.comparisons(&metrics)
     }
 
-    /// Returns the cells for the name, value, limit and reference columns. Each cell has one line of text per metric.
+    /// Returns four table cells: the metric names, the user's values, the limits and the reference values. Each cell
+    /// has one line of text per metric.
     fn metric_cells(&self) -> [String; 4] {
         let metrics: Vec<[String; 4]> = self
             .displayed_comparisons()
@@ -171,8 +173,9 @@ impl ScorecardLine {
 }
 
 impl Scorecard {
-    /// Creates the card for these challenges, each with the name of its program if it was attempted. `results` has an
-    /// entry for each attempt.
+    /// Creates a scorecard. Each item of `challenges` pairs a challenge's test with the name of the user's program. The
+    /// name is `None` if the user has no program for that challenge. `results` must have one entry per program, in the
+    /// same order.
     pub fn new(
         challenges: impl IntoIterator<Item = (Suite, Option<String>)>,
         results: Vec<SuiteResult>,
@@ -190,6 +193,7 @@ impl Scorecard {
         }
     }
 
+    /// Returns the test harness that performed the runs.
     fn bench(&self) -> Bench {
         let first_result = self.lines.iter().find_map(ScorecardLine::result);
         first_result.map_or(Bench::Simulated, |result| result.bench)
@@ -221,8 +225,8 @@ impl Scorecard {
             "yours",
             "limit",
             "ours",
-            // This column is last because it can be wide. Paths are not shortened, because two programs may differ in
-            // any part of their paths.
+            // This column is last because it can be wide. Program paths are not shortened, because any part of a path
+            // may be needed to tell two programs apart.
             "program",
         ]);
         for line in &self.lines {

@@ -1,4 +1,5 @@
-//! Formats the report of `eddy test --seeds`: metric ranges, warnings by kind, and failures grouped by anomaly.
+//! Formats the report of `eddy test --seeds`, which runs one test with many seeds. The report shows the range of each
+//! metric, the warnings and the anomalies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +19,7 @@ use crate::table::{Table, align_columns};
 /// The maximum number of seeds listed on a line.
 const MAX_LISTED_SEEDS: usize = 8;
 
-/// The maximum number of explanation lines to show. The full explanation is in the stored run.
+/// The maximum number of lines to show from an anomaly's explanation. The run's result directory has the full text.
 const MAX_EXPLANATION_LINES: usize = 6;
 
 /// The maximum length of an explanation line, in characters.
@@ -26,7 +27,9 @@ const LINE_CHARS_MAX: usize = 600;
 
 /// The report for one test that was run with several seeds.
 pub struct Report<'a> {
+    /// The test and its seeds.
     pub job: &'a Job,
+    /// The results of all runs, one run per seed.
     pub result: &'a SuiteResult,
 }
 
@@ -46,6 +49,8 @@ pub fn format_seed_table(results: &[RunResult]) -> String {
 }
 
 impl Report<'_> {
+    /// Returns the worst verdict of all runs. A run without a verdict counts as `Unknown`. If the user interrupted the
+    /// test, the verdict is at best `Unknown`.
     fn verdict(&self) -> Verdict {
         let verdicts = self
             .result
@@ -67,6 +72,7 @@ impl Report<'_> {
     /// Returns a one-line description of the settings that all seeds share.
     fn description(&self) -> String {
         let Job { spec, seeds, .. } = self.job;
+        // In a swarm test, each seed generates its own configuration.
         let test = if spec.config.swarm {
             format!(
                 "{}, {} op/s for {} s; each seed chooses up to {} nodes, the latency and the faults",
@@ -76,6 +82,7 @@ impl Report<'_> {
                 spec.settings.nodes.len(),
             )
         } else {
+            // The summary needs a plan for one run, so use an arbitrary seed.
             RunPlan::new(spec, Seed(0)).map_or_else(|problem| problem, |run| run.summary())
         };
         match seeds.shard.filter(|shard| !shard.is_whole()) {
@@ -84,6 +91,7 @@ impl Report<'_> {
         }
     }
 
+    /// Returns the minimum, median and maximum of each metric over all runs.
     fn spreads(&self) -> BTreeMap<&Metric, Spread> {
         let metrics = self.result.runs.iter().filter_map(RunResult::metrics);
         let metrics: BTreeSet<&Metric> =
@@ -108,7 +116,8 @@ impl Report<'_> {
         groups
     }
 
-    /// Returns the report as text. The last line is Maelstrom's verdict line, which scripts search for.
+    /// Returns the report as text. The last line states the verdict in Maelstrom's exact words, because scripts search
+    /// for those words.
     pub fn to_text(&self) -> String {
         let mut paragraphs = vec![
             self.description(),
@@ -141,6 +150,7 @@ impl Report<'_> {
             },
             self.result.wall_time.as_secs_f64(),
         )];
+        // A warning can prove a bug without changing the verdict. Point out such a bug, unless the test failed anyway.
         let bug = self.result.runs.iter().find_map(RunResult::bug_warning);
         footer.extend(
             bug.filter(|_| self.verdict() != Verdict::Invalid)
@@ -165,8 +175,8 @@ impl Report<'_> {
         table.to_text().trim_end().to_owned()
     }
 
-    /// Returns a line for each kind of warning. If that kind proves a bug, the line is followed by an example and a
-    /// replay command.
+    /// Returns one line for each kind of warning. Some kinds prove that the nodes have a bug. For those kinds, two more
+    /// lines give an example and the command to replay the run.
     fn warning_lines(&self) -> String {
         let mut lines = Vec::new();
         for (kind, runs) in self.group_runs(warning_kinds) {
@@ -259,6 +269,8 @@ fn warning_kinds(result: &RunResult) -> BTreeSet<WarningKind> {
     result.warnings.iter().map(|warning| warning.kind).collect()
 }
 
+/// Returns the text that explains why a run failed. If the run failed because of `--deny-warnings`, this is the list of
+/// its warnings.
 fn explanation(result: &RunResult) -> Option<&str> {
     result
         .denied_warnings
@@ -266,6 +278,7 @@ fn explanation(result: &RunResult) -> Option<&str> {
         .or(result.explanation.as_deref())
 }
 
+/// Describes how a replay with the same seed differed from the run. Returns `None` if no difference was found.
 fn replay_difference(result: &RunResult) -> Option<&str> {
     Some(&result.warning(WarningKind::ReplayDiffers)?.first)
 }
@@ -293,7 +306,7 @@ fn anomaly_lines(name: &str, runs: &[&RunResult]) -> String {
     lines.join("\n  ")
 }
 
-/// Formats the number of seeds followed by the first few seeds, as in `3 seeds (4, 17, 20)`.
+/// Formats the number of seeds, and lists the first few seeds. An example is `3 seeds (4, 17, 20)`.
 fn seed_list(runs: &[&RunResult]) -> String {
     let listed_seeds = runs
         .iter()

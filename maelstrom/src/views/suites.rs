@@ -1,8 +1,11 @@
-//! Formats the output of `eddy suite`: one line per suite, which shows each metric next to its targets.
+//! Formats the output of `eddy suite`. Each suite gets one row, which shows the suite's metrics next to their targets.
 //!
-//! A suite is a named test of one program, with targets for its metrics. A target is either a limit, which Fly.io sets,
-//! or a goal, which the suite's author sets. A suite is *met* if the program solves it and reaches all enforced goals.
-//! The other goals are either only shown, or waived because they were set for another program.
+//! A *suite* is a named test of one program, with targets for its metrics. A target is either a *limit*, which Fly.io
+//! sets, or a *goal*, which the suite's author sets. The suite's `GoalPolicy` says whether its goals are enforced, only
+//! reported, or waived. Goals are waived if they were set for another program.
+//!
+//! A suite is *solved* if every run is correct and within the limits. It is *met* if it is solved and the runs also
+//! reach all enforced goals.
 
 mod rows;
 
@@ -45,7 +48,7 @@ pub fn to_text(results: &[SuiteResult]) -> String {
     parts.join("\n")
 }
 
-/// Returns the text after the tables: the legend and the overall outcome.
+/// Returns the text that follows the tables: the legend, a note if the machine was overloaded, and the overall outcome.
 pub fn format_footer(results: &[SuiteResult]) -> String {
     let lines = [
         legend(results),
@@ -56,8 +59,8 @@ pub fn format_footer(results: &[SuiteResult]) -> String {
     wrap_text(&lines.join("\n"), "")
 }
 
-/// Returns the index of the suite whose report is linked at the end of the output. This is the first suite that has
-/// limits, or the first suite if none has limits.
+/// Returns the index of the *featured* suite. The output ends with a link to that suite's report. The featured suite is
+/// the first suite that has limits. If no suite has limits, the index is 0.
 pub fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
     suites
         .into_iter()
@@ -65,8 +68,8 @@ pub fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> 
         .unwrap_or(0)
 }
 
-/// Returns lines with the paths of the JSON results and of one report. If the results are for the built-in suites of a
-/// single program, also includes the path of the lesson.
+/// Returns lines that give the paths of the JSON results and of one report. If the results come from built-in suites
+/// for a single program, another line gives the path of the lesson that explains the challenge.
 pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
     let mut lines = vec![format!("JSON:   {}", json.display())];
     let featured = &results[featured_suite_index(results.iter().map(|result| &result.suite))];
@@ -89,8 +92,9 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
     lines.join("\n")
 }
 
-/// Returns the metrics to show: those that have targets, and the first `main_count` entries of `Metric::MAIN`. The
-/// success rate is an exception: it is included if and only if it has a limit or is below 1.
+/// Returns the metrics to show for `group`, the results of one program. These are the metrics that have targets, plus
+/// the first `main_count` entries of `Metric::MAIN`. The success rate (`Metric::Ok`) follows its own rule: it is shown
+/// whenever it has a limit or is below 1, and is hidden otherwise.
 fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
     let mut metrics: BTreeSet<&Metric> = group
         .iter()
@@ -121,13 +125,15 @@ fn targeted_metrics(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
 /// The columns of one program's table.
 struct Columns {
     metrics: Vec<Metric>,
+    /// Whether to show the `bench` column, which names the test harness that ran each suite.
     has_bench: bool,
+    /// Whether to show the `flags` column, which lists the program's arguments.
     has_flags: bool,
 }
 
 impl Columns {
-    /// Chooses the columns for `group`, the results of one program, with as many metrics as fit on a line.
-    /// `all_results` contains the results of all programs.
+    /// Chooses the columns for one program's table, with as many metrics as fit on a line. `group` contains the results
+    /// of that program, and `all_results` contains the results of all programs.
     fn fit_to_line(group: &[&SuiteResult], all_results: &[SuiteResult]) -> Columns {
         let with_main_metrics = |count: usize| Columns {
             metrics: displayed_metrics(group, count),
@@ -179,8 +185,8 @@ impl Columns {
     }
 }
 
-/// Formats the worst value of a metric, followed by its limit and its goal, such as `1.06 ≤ 30 (1.1)`. A missed target
-/// is marked only if the target is enforced.
+/// Formats the worst value of a metric, followed by its limit and its goal, such as `1.06 ≤ 30 (1.1)`. A `✗` marks a
+/// missed limit, or a missed goal that is enforced.
 fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
     let (suite, value) = (&result.suite, result.worst(metric));
     let mark = |target: f64| {
@@ -273,7 +279,7 @@ fn legend(results: &[SuiteResult]) -> String {
     sentences.join(" ")
 }
 
-/// Returns the outcome of all suites in one line.
+/// Returns one line that summarizes the outcomes of all suites.
 fn summary(results: &[SuiteResult]) -> String {
     let executed_suites: Vec<&SuiteResult> = results
         .iter()
@@ -319,6 +325,7 @@ mod tests {
 
     #[test]
     fn suite_row_shows_limits_goals_and_flags() {
+        // `example_3d` creates a result for Fly.io's challenge 3d. Each number is the msgs/op of one run.
         let mut with_shown_goal = SuiteResult::example_3d(&[1.37]);
         with_shown_goal.suite.goal_policy = GoalPolicy::ReportOnly;
         with_shown_goal.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];

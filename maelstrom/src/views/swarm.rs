@@ -1,5 +1,5 @@
-//! Prints the output of `eddy test NAME --swarm`: the first bug, if any, and the coverage of the search. A swarm
-//! consists of many short runs, each with a cluster and faults that are chosen by its seed.
+//! Prints the result of `eddy test NAME --swarm`. A *swarm* searches for bugs with many short runs. Each run's seed
+//! determines its cluster and its faults. The report shows the first bug, if any, and what the search covered.
 
 use std::collections::BTreeMap;
 
@@ -17,10 +17,11 @@ use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell
 use crate::suite::Strategy;
 use crate::table::{Table, align_columns, wrap_text};
 
-/// The factor by which the suggested follow-up search multiplies the number of seeds.
+/// If a swarm finds no bug, the report suggests a longer search. This is the ratio of the suggested number of runs to
+/// the current number.
 const LONGER_SEARCH_FACTOR: u64 = 10;
 
-/// The terminal report on a swarm. It holds the swarm's result and the options that started the swarm.
+/// The report that is printed after a swarm. It holds the swarm's result and command-line options.
 pub struct SwarmReport<'a> {
     /// The name of the challenge or workload, as the user typed it.
     pub name: &'a str,
@@ -31,15 +32,17 @@ pub struct SwarmReport<'a> {
     pub result: &'a SuiteResult,
 }
 
-/// The configurations that the runs of one strategy covered. A strategy is a way of searching for bugs, such as random
-/// faults or high load. Each `[usize; 2]` holds a minimum and a maximum. The field names are the keys in the JSON
+/// A summary of the runs that used one strategy. A *strategy* is a way of searching for bugs, such as injecting random
+/// faults or applying a high load.
+///
+/// Each `[usize; 2]` holds the minimum and the maximum across the runs. The field names are the keys in the JSON
 /// output.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct Coverage {
     strategy: &'static str,
     runs: usize,
-    /// The number of runs with `--preempt`.
+    /// The number of runs that used `--preempt`, which pauses a node's threads to expose races.
     preempted: usize,
     nodes: [usize; 2],
     clients_per_node: [usize; 2],
@@ -70,7 +73,8 @@ impl Coverage {
 }
 
 impl SwarmReport<'_> {
-    /// Prints the assessment. Unless `is_brief` is set, also prints the coverage and the next steps.
+    /// Prints a headline with the overall result. If `is_brief` is false, also prints the details, the coverage and the
+    /// suggested next steps.
     pub fn print(&self, is_brief: bool) {
         if self.reporting.json {
             return print(&format!("{:#}", self.to_json()));

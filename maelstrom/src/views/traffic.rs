@@ -1,4 +1,7 @@
-//! Formats the output of `eddy traffic`.
+//! Formats the output of `eddy traffic`, which analyzes the messages between the servers of a run.
+//!
+//! If the workload spreads values through the cluster, as `broadcast` does, the report also shows how they spread. The
+//! *slowest value* is the value that took longest to spread, and the *slowest path* is the route that it took.
 
 use eddy_bench::text::{counted, shortened};
 use eddy_bench::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
@@ -9,7 +12,7 @@ use crate::results::{Load, Metric};
 use crate::suite::Suite;
 use crate::table::{Table, align_columns, wrap_text};
 
-/// The maximum number of message types that get their own line.
+/// The maximum number of message types that get their own row in the table.
 const TYPES_MAX: usize = 12;
 
 /// The maximum length of a type name, in characters.
@@ -22,11 +25,11 @@ const INVALID_NOTE: &str = "This run is invalid, so its traffic may differ from 
 pub struct Report<'a> {
     pub record: &'a RunRecord,
     pub traffic: &'a Traffic,
-    /// The challenges whose official test matches the run.
+    /// The Fly.io challenges whose official test matches the run. Each is represented by the `Suite` that tests it.
     pub challenges: Vec<Suite>,
-    /// The reason why the nodes did not finish the test, if any. The reason is shown instead of advice.
+    /// Why the nodes did not finish the test, or `None` if they did. This reason is shown instead of advice.
     pub problem: Option<String>,
-    /// The load of the machine, if it was overloaded during a real-time run.
+    /// The machine's load, if the run was in real time and the machine was overloaded.
     pub overload: Option<Load>,
     pub is_invalid: bool,
 }
@@ -58,8 +61,8 @@ impl Report<'_> {
         self.traffic.values.as_ref()?.slowest.as_ref()
     }
 
-    /// Returns the challenges whose latency limit is exceeded only because nodes wait too long before they forward the
-    /// slowest value, which is the value that took longest to spread through the cluster.
+    /// Returns the names of the challenges whose latency limit the run exceeded only because nodes waited too long
+    /// before they forwarded the slowest value.
     fn challenges_missed_due_to_waiting(&self) -> Vec<&str> {
         let is_missed = |suite: &&Suite| {
             self.slowest_path()
@@ -73,8 +76,8 @@ impl Report<'_> {
     }
 
     fn advice(&self) -> Option<Advice> {
-        // Give no advice if waiting is the only problem. The advice points to sections of the challenge's lesson that
-        // reduce messages or hops, which would not help here.
+        // Advice refers the user to lesson sections on how to reduce messages or hops. Those sections would not help if
+        // waiting at nodes is the only problem, so give no advice in that case.
         let missed_count = self.challenges_missed_due_to_waiting().len();
         if self.problem.is_some() || (missed_count > 0 && missed_count == self.challenges.len()) {
             return None;
@@ -129,12 +132,13 @@ impl Report<'_> {
     }
 }
 
+/// Returns a suite's limit on the maximum latency, if it has such a limit.
 fn latency_limit_ms(suite: &Suite) -> Option<f64> {
     suite.limits.get(&Metric::Max).copied()
 }
 
-/// Returns whether a value's path through the cluster has at most two hops, and exceeds a suite's latency limit only
-/// because the value waits at nodes.
+/// Returns whether waiting at nodes is the only reason why a value's path exceeds a suite's latency limit. Always
+/// returns false for a path with more than two hops.
 fn waits_too_long(path: &ValuePath, suite: &Suite) -> bool {
     let network_ms = path.network_ms();
     path.hops.len() <= 2
@@ -202,6 +206,7 @@ fn summary_rows(traffic: &Traffic) -> Vec<Vec<String>> {
         .collect()
 }
 
+/// Returns the rows that describe how values spread, as pairs of a label and a text.
 fn value_rows(stats: &ValueStats) -> Vec<(&'static str, String)> {
     let share = |count: usize| format_percent(count, stats.deliveries);
     let mut already_known = format!(
@@ -281,6 +286,8 @@ mod tests {
 
     #[test]
     fn waiting_is_blamed_only_for_short_paths_over_the_limit() {
+        // `waiting_ms` is per hop. `expected` holds the results for challenges 3d and 3e, whose latency limits are
+        // 600 ms and 2000 ms.
         for (hops, waiting_ms, expected) in [
             (1, 300.0, [false, false]),
             (1, 800.0, [true, false]),

@@ -3,12 +3,12 @@
 use std::time::Duration;
 use std::{fmt, io};
 
-/// A reason why a guest (a supervised program) cannot start or continue. In the error messages, "it" refers to the
-/// guest.
+/// A reason why a *guest* cannot start or continue. A guest is a program that the supervisor runs in virtual time. The
+/// `Display` texts refer to the guest as "it".
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Error {
-    /// No program can be supervised on this machine.
+    /// This machine cannot supervise any program.
     Unavailable(Unavailable),
     /// The program cannot be executed.
     Spawn(io::Error),
@@ -22,7 +22,7 @@ pub enum Error {
         /// The CPU time that the thread used before it was stopped.
         cpu_time: Duration,
     },
-    /// The guest uses so much CPU time that virtual time barely advances.
+    /// The guest's threads do wait, but they compute so much in between that virtual time barely advances.
     Busy {
         /// The CPU time that the guest used in one virtual second.
         cpu_time: Duration,
@@ -41,17 +41,17 @@ pub enum Error {
     },
 }
 
-/// A reason why no program can be supervised on this machine.
+/// A reason why this machine cannot supervise any program.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Unavailable {
-    /// The operating system is not Linux. The field holds its name.
+    /// The operating system is not Linux. The string names the actual operating system.
     OperatingSystem(&'static str),
-    /// The processor architecture is neither x86-64 nor aarch64. The field holds its name.
+    /// The processor architecture is neither x86-64 nor aarch64. The string names the actual architecture.
     Architecture(&'static str),
-    /// The kernel lacks a facility, or a security policy denies it.
+    /// The kernel lacks a required feature, or a security policy forbids its use.
     Denied {
-        /// The name of the facility, such as "ptrace".
+        /// The name of the kernel feature, such as "ptrace".
         facility: &'static str,
         /// The kernel's error.
         source: io::Error,

@@ -1,9 +1,9 @@
 //! Runs unmodified Linux programs deterministically in virtual time.
 //!
-//! A [`Supervisor`] starts a program as a [`Guest`]. The guest runs only inside [`Guest::run`], one thread at a time,
-//! until all its threads are blocked. The caller controls the clock. A seed determines the thread schedule, random
-//! bytes and process IDs. Two runs therefore produce the same output if they have the same seed and receive the same
-//! input at the same times.
+//! A [`Supervisor`] starts a program as a [`Guest`]. The guest executes only during a call to [`Guest::run`], one
+//! thread at a time, until all its threads are blocked. The caller controls the clock. A seed determines the thread
+//! schedule, the process IDs, and the random bytes that the guest reads. Two runs therefore produce the same output if
+//! they have the same seed and receive the same input at the same times.
 //!
 //! The supervisor uses ptrace to intercept the guest's system calls. A *stop* occurs whenever a guest thread traps to
 //! the supervisor.
@@ -21,8 +21,8 @@
 //! # Ok::<(), eddy_supervisor::Error>(())
 //! ```
 //!
-//! The crate compiles for every target, but works only on Linux, on x86-64 and aarch64. It is not a
-//! security sandbox. Its README describes the design and the limits.
+//! The crate compiles for every target, but works only on x86-64 and aarch64 Linux. It is not a security sandbox. Its
+//! README describes the design and the limitations.
 
 mod error;
 #[cfg_attr(
@@ -49,14 +49,14 @@ pub use error::{Error, Unavailable};
 
 /// The wall-clock time of every guest at virtual time zero (28 May 2026), as a duration since the Unix epoch.
 ///
-/// The date is in the past, so a guest never overestimates the age of a real file. Otherwise tools that delete old
-/// files, such as Go's build cache cleaner, could delete new ones. The date is also recent, because many ID generators
-/// count from a recent custom epoch, and the clock has to be past that epoch.
+/// The date is in the past, so a guest never overestimates the age of a real file. With a future date, new files would
+/// look old, and tools such as Go's build cache cleaner could delete them. The date is also recent, because many ID
+/// generators count time from a recent custom epoch and need a clock that is past that epoch.
 pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
-/// The CPU time that a thread may use between two ptrace stops before it is considered to be spinning. Even a wrapper
-/// script that compiles the program uses far less CPU time between two stops. The limit applies to CPU time rather than
-/// real time, so that it is not affected by the load on the machine.
+/// The maximum CPU time that a thread may use between two ptrace stops. A thread that uses more is assumed to be stuck
+/// in a busy loop. Even a wrapper script that runs a compiler uses far less between two stops. The limit applies to CPU
+/// time rather than real time, so the load on the machine does not affect it.
 const DEFAULT_MAX_CPU_TIME: Duration = Duration::from_secs(4);
 
 /// Checks that programs can be supervised on this machine.
@@ -72,7 +72,7 @@ pub fn probe() -> Result<(), Error> {
         .map(drop)
 }
 
-/// Starts guests, which are traced by the thread that created the supervisor.
+/// Starts guests and traces them. All tracing happens on the thread that created the supervisor.
 ///
 /// That thread is pinned to one core until the supervisor and all its guests are dropped. Any thread that it spawns in
 /// the meantime is pinned to the same core. Supervisors on different threads use different cores as long as enough
@@ -89,8 +89,9 @@ impl Supervisor {
         Supervisor::with_max_computation(DEFAULT_MAX_CPU_TIME)
     }
 
-    /// Returns a supervisor whose guests may use `cpu_time` between two ptrace stops, instead of the default of 4 s.
-    /// All other CPU time limits, which cause [`Error::Spin`] and [`Error::Busy`], are scaled proportionally.
+    /// Returns a supervisor that lets a guest thread use up to `cpu_time` between two ptrace stops. The default is 4 s.
+    /// The supervisor's other CPU time limits are scaled by the same factor. A guest that exceeds a limit fails with
+    /// [`Error::Spin`] or [`Error::Busy`].
     ///
     /// # Errors
     ///
@@ -99,8 +100,8 @@ impl Supervisor {
         platform::Supervisor::new(cpu_time).map(Supervisor)
     }
 
-    /// Makes `directory` available to this supervisor's guests at the path `name`, such as `/data`. `name` must have a
-    /// single component, and does not have to exist on the host.
+    /// Mounts `directory` for this supervisor's guests. `name` is the path at which the guests see the directory. That
+    /// path must have a single component (for example, `/data`), and does not have to exist on the host.
     ///
     /// A guest's view of the directory does not depend on the directory's real location or on real time. Files have
     /// virtual timestamps, and are listed in the same order on every file system.
@@ -112,22 +113,24 @@ impl Supervisor {
         self.0.mount(directory, name)
     }
 
-    /// Redirects the temporary files that guests create in `/tmp` to `directory`, which should also be passed to
-    /// [`mount`](Supervisor::mount). The file names are derived from the seed, so a replay would otherwise collide with
-    /// the files of the previous run.
+    /// Redirects the guests' temporary files from `/tmp` to `directory`. The caller should also pass `directory` to
+    /// [`mount`](Supervisor::mount).
     ///
-    /// This is for programs that ignore `TMPDIR`, as Java does. It applies to new files and directories
-    /// that are created with the same flags that `mkstemp` or `mkdtemp` use. Other files in `/tmp` are
-    /// not redirected.
+    /// The random names of temporary files are derived from the seed, so a replay uses the same names as the original
+    /// run. Without redirection, the replay would collide with the files that the original run left in `/tmp`.
+    ///
+    /// This method is needed for programs that ignore `TMPDIR`, such as the JVM. It redirects only the files and
+    /// directories that a guest creates with the same flags as `mkstemp` or `mkdtemp`.
     pub fn divert_temporary_files(&self, directory: &Path) {
         self.0.divert_temporary_files(directory);
     }
 
     /// Enables or disables thread preemption for guests that start from now on. It is disabled by default.
     ///
-    /// Preemption starts once the guest has written to standard output. At locks and writes chosen by the seed, threads
-    /// and goroutines are then paused for up to 20 ms of virtual time. Other threads handle new input in the meantime,
-    /// which exposes races. The README describes the preemption points and the limits.
+    /// Preemption starts once the guest has written to standard output. From then on, the supervisor pauses threads and
+    /// goroutines at some lock operations and writes, for up to 20 ms of virtual time. The seed determines which of
+    /// these points cause a pause. Other threads handle new input during a pause, which exposes races. The README
+    /// describes the preemption points and the limitations.
     pub fn set_preemption(&self, enabled: bool) {
         self.0.set_preemption(enabled);
     }
@@ -152,7 +155,7 @@ impl Supervisor {
 pub struct Guest(platform::Guest);
 
 impl Guest {
-    /// Appends to the guest's standard input. The bytes are buffered until the guest reads them.
+    /// Appends `bytes` to the guest's standard input. The bytes are buffered until the guest reads them.
     pub fn write_stdin(&mut self, bytes: &[u8]) {
         self.0.write_stdin(bytes);
     }
@@ -163,21 +166,21 @@ impl Guest {
         self.0.unread_stdin()
     }
 
-    /// Returns whether the guest has read all its input.
+    /// Returns whether the guest has read all its input, including the bytes in its pipe.
     pub fn has_read_stdin(&self) -> bool {
         self.0.has_read_stdin()
     }
 
-    /// Returns the virtual time at which the guest has to run next, which may be in the past.
-    /// Returns `None` if the guest waits only for input, or has ended.
+    /// Returns the virtual time at which the guest next needs to run. That time may be in the past. Returns `None` if
+    /// the guest has exited, or if only new input can wake it.
     pub fn next_wake(&self) -> Option<Duration> {
         self.0.next_wake()
     }
 
     /// Advances the guest's clocks to `now`, and runs its threads until all of them are blocked.
     ///
-    /// A guest that floods its output or never becomes idle is suspended instead. Its [`next_wake`](Guest::next_wake)
-    /// is then later than `now`.
+    /// If the guest writes too much output or never becomes idle, this method suspends the guest and returns early. The
+    /// guest's [`next_wake`](Guest::next_wake) is then later than `now`.
     ///
     /// # Errors
     ///
@@ -196,20 +199,20 @@ impl Guest {
         self.0.take_stderr()
     }
 
-    /// Returns the exit status of the guest's first process, if it has exited. All other processes of the guest are
-    /// killed when the first one exits.
+    /// Returns the exit status of the guest's initial process, or `None` if that process is still running. When the
+    /// initial process exits, all other processes of the guest are killed.
     pub fn exit_status(&self) -> Option<ExitStatus> {
         self.0.exit_status()
     }
 
-    /// Sets the guest's wall clock to [`WALL_CLOCK_ORIGIN`] plus the virtual time plus `offset_ms`
-    /// milliseconds. The monotonic clock does not change.
+    /// Skews the guest's wall clock by `offset_ms` milliseconds. The clock then reads [`WALL_CLOCK_ORIGIN`] plus the
+    /// virtual time plus the offset. The monotonic clock does not change.
     pub fn set_clock_offset(&mut self, offset_ms: i64) {
         self.0.set_clock_offset(offset_ms);
     }
 
-    /// Returns the names of the system calls that failed with `ENOSYS` because they are not simulated.
-    /// Most runtimes have fallbacks for these calls, but a refused call may explain why a guest exited.
+    /// Returns the names of the system calls that the supervisor refused with `ENOSYS` because it does not simulate
+    /// them. Most language runtimes have fallbacks for these calls, but a refused call may explain why a guest exited.
     pub fn refused_calls(&self) -> Vec<&'static str> {
         self.0.refused_calls()
     }

@@ -1,4 +1,5 @@
-//! The stub for unsupported platforms. The types are uninhabited, so only `new` can be called.
+//! A stub that replaces the process supervisor on unsupported platforms. `Supervisor::new` always returns an error.
+//! Both types are enums without variants, so no value of either type exists, and the other methods can never be called.
 
 use std::env::consts::{ARCH, OS};
 use std::path::Path;
@@ -13,7 +14,7 @@ impl Supervisor {
     pub fn new(_: Duration) -> Result<Supervisor, Error> {
         Err(Error::Unavailable(match OS {
             "linux" => Unavailable::Architecture(ARCH),
-            // Targets such as WebAssembly have no operating system, so report the architecture's name.
+            // On targets such as WebAssembly, `OS` is empty. Use the name of the architecture in its place.
             "" => Unavailable::OperatingSystem(ARCH),
             _ => Unavailable::OperatingSystem(OS),
         }))
@@ -36,6 +37,7 @@ impl Supervisor {
     }
 }
 
+/// A program that runs under the supervisor.
 pub enum Guest {}
 
 impl Guest {
@@ -83,6 +85,7 @@ impl Guest {
         match *self {}
     }
 
+    /// Returns how many times the program has stopped under ptrace.
     pub fn stops(&self) -> u64 {
         match *self {}
     }

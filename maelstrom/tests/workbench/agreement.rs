@@ -1,5 +1,6 @@
-//! Checks that `eddy test`, `scorecard`, `suite` and `rank` use the same seeds and reach the same assessment, such as
-//! "solved" or "not solved". The deliberate differences between these commands are noted here and in `docs/eddy.md`.
+//! Checks that the commands `eddy test`, `eddy scorecard`, `eddy suite` and `eddy rank` agree with each other. They
+//! must use the same seeds and reach the same assessment, such as "solved" or "not solved". The comments below and
+//! `docs/eddy.md` describe where the commands differ on purpose.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -11,7 +12,8 @@ use tempfile::TempDir;
 use crate::comparing::can_simulate;
 use crate::simulated::python_path;
 
-/// A node that acknowledges every request and never talks to its peers. Its arguments enable additional flaws.
+/// A node that acknowledges every request and never talks to its peers. It therefore passes the echo challenge, but
+/// fails the counter challenge. Each command-line argument, such as `crashes`, enables one more flaw.
 const NODE: &str = r#"
 import json, sys
 for line in sys.stdin:
@@ -33,7 +35,7 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
 "#;
 
-// Each pair is a challenge name and the `eddy test` options that describe the same test without naming the challenge.
+// Each pair describes one test in two ways: by the name of its Fly.io challenge, and by explicit `eddy test` options.
 const ECHO: (&str, &str) = ("1", "-w echo --node-count 1 --time-limit 10");
 const COUNTER: (&str, &str) = (
     "4",
@@ -43,7 +45,8 @@ const COUNTER: (&str, &str) = (
 /// A temporary directory that contains the program `node`.
 struct TestDirectory {
     directory: TempDir,
-    /// The value of `EDDY_SHARD`, such as `1/3`, which selects a share of the seeds. An empty string selects all seeds.
+    /// The value of `EDDY_SHARD`, which selects a subset of the seeds. For example, `1/3` selects every third seed. An
+    /// empty string selects all seeds.
     shard: &'static str,
 }
 
@@ -66,7 +69,8 @@ impl TestDirectory {
         }
     }
 
-    /// Creates a directory whose `store` is a regular file, so that even root cannot store a run.
+    /// Creates a directory in which Eddy cannot store runs. Eddy stores them under `store/`, so this function makes
+    /// `store` a regular file. A read-only directory would not work, because root could still write to it.
     fn with_unwritable_store() -> TestDirectory {
         let test_dir = TestDirectory::new();
         test_dir.write("store", "");
@@ -105,7 +109,7 @@ impl CommandOutput {
 }
 
 struct Case {
-    /// The challenge, and the equivalent options for `test -w`.
+    /// The name of the challenge, and the equivalent explicit options for `eddy test`.
     test: (&'static str, &'static str),
     /// The argument that enables a flaw in `NODE`, or an empty string.
     flaw: &'static str,
@@ -115,7 +119,7 @@ struct Case {
     /// The seeds that every command is expected to run.
     seeds: &'static [u64],
     assessment: &'static str,
-    /// The exit codes of `test N`, `scorecard`, `suite` and `test -w`.
+    /// The expected exit codes of `eddy test CHALLENGE`, `eddy scorecard`, `eddy suite` and `eddy test -w WORKLOAD`.
     exit_codes: [i32; 4],
 }
 
@@ -137,14 +141,15 @@ const CASES: [Case; 5] = [
         seeds: &[2, 5],
         ..CORRECT
     },
-    // The commands differ on purpose: `test -w` exits as Maelstrom does, and Maelstrom ignores warnings.
+    // The commands differ on purpose. The noisy node causes only a warning. `test -w` uses Maelstrom's exit codes, and
+    // Maelstrom ignores warnings.
     Case {
         flaw: "noisy",
         assessment: "not solved",
         exit_codes: [1, 1, 1, 0],
         ..CORRECT
     },
-    // Seed 1 is skipped, because it would not exercise a partition.
+    // The commands skip seed 1, because a run with that seed would not exercise a partition.
     Case {
         test: COUNTER,
         seed_count: 1,
@@ -212,10 +217,11 @@ fn commands_agree_on_seeds_assessment_and_exit_code() {
             let seeds: Json = runs.iter().map(|run| run["seed"].clone()).collect();
             assert_eq!(seeds, json!(case.seeds), "{name}: {result}");
         }
+        // Each of the four commands appends one line to the `EDDY_RESULTS` file.
         assert_eq!(test_dir.read("shards.jsonl").lines().count(), 4, "{name}");
 
-        // Only challenges with several solutions can be ranked. `rank` deliberately exits with 0, because ranking is
-        // not a pass/fail test.
+        // `rank` works only for a challenge with several solutions, so it is tested only with the counter. It
+        // deliberately exits with 0, because a ranking cannot pass or fail.
         if case.test == COUNTER {
             let rank = test_dir.eddy(&format!(
                 "rank {challenge} --bin node {seeds_option} --json -- {flaw}"

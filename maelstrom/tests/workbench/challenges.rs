@@ -1,5 +1,8 @@
-//! Tests the commands that take a challenge name, such as `eddy test 3c`. This includes their behavior on machines that
-//! cannot run simulations.
+//! Tests the commands that take the name of a Fly.io challenge, such as `1` (echo) or `3c` (broadcast). The tests also
+//! cover machines that cannot run simulations.
+//!
+//! The last argument of `run_eddy` is the expected exit code: 0 for success, 1 for a failed test, and 254 for a usage
+//! error.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -12,7 +15,8 @@ use tempfile::TempDir;
 
 use crate::comparing::{can_simulate, create_test_directory, run_eddy};
 
-/// A Python script that executes its arguments under a seccomp filter that denies ptrace, as a container does.
+/// A Python script that runs the command in its arguments with ptrace disabled. It uses a seccomp filter, as a
+/// container does. Eddy needs ptrace to simulate a node.
 const WITHOUT_PTRACE: &str = r#"
 import ctypes, os, platform, struct, sys
 ptrace = {"x86_64": 101, "aarch64": 117}[platform.machine()]
@@ -32,6 +36,8 @@ fn parse_json(text: &str) -> Json {
     serde_json::from_str(text).unwrap()
 }
 
+/// With the argument `noisy`, the echo node prints a line to stdout that is not a message. The history is still valid,
+/// but Eddy issues a warning that counts as proof of a bug.
 #[test]
 fn bug_proving_warning_makes_every_command_report_not_solved() {
     if !can_simulate() {
@@ -64,7 +70,8 @@ fn bug_proving_warning_makes_every_command_report_not_solved() {
     assert!(run_eddy(&dir, "list", 0).contains("a warning proves a bug"));
     assert!(run_eddy(&dir, "compare store/latest store/latest", 0).contains("1 not solved"));
 
-    // Without a challenge name, `eddy test` has the same exit code and last line of output as Maelstrom.
+    // Without a challenge name, `eddy test` behaves like Maelstrom: it exits with 0, and its last line reports success.
+    // The bug is reported on the line before.
     for run_options in ["--simulate", "--seeds 1"] {
         let plain_test = format!(
             "test -w echo --node-count 1 --time-limit 2 --bin maelstrom-echo --junit out.xml {run_options} -- noisy"
@@ -168,6 +175,7 @@ fn watch_mode_retests_a_changed_program() {
     let dir = create_test_directory();
     let program = dir.path().join("maelstrom-echo");
     let correct_source = read_file(&dir, "maelstrom-echo");
+    // Start with a buggy version of the node, which always prints a stray line to stdout.
     fs::write(
         &program,
         correct_source.replace("\"noisy\" in sys.argv", "True"),
@@ -259,7 +267,8 @@ fn interrupted_scorecard_keeps_the_finished_rows() {
         return;
     }
     let dir = create_test_directory();
-    // With `--jobs 1`, challenge 1 has finished by the time the 3a node starts and interrupts Eddy.
+    // The node for challenge 3a sends SIGINT to Eddy as soon as it starts. `--jobs 1` runs one challenge at a time, so
+    // challenge 1 has already finished by then.
     let interrupting_node = "#!/bin/sh\nkill -INT $(cat \"$1\")\nexec cat > /dev/null\n";
     fs::write(dir.path().join("maelstrom-broadcast"), interrupting_node).unwrap();
     let pid_file = dir.path().join("pid");
@@ -277,6 +286,7 @@ fn interrupted_scorecard_keeps_the_finished_rows() {
     let scorecard = parse_json(&String::from_utf8(output.stdout).unwrap());
     let statuses = [0, 1].map(|row| scorecard["challenges"][row]["status"].clone());
     assert_eq!(statuses, ["solved", "inconclusive"], "{scorecard}");
+    // Eddy exits with 255 if it is interrupted.
     assert_eq!(output.status.code(), Some(255));
 }
 
@@ -316,7 +326,8 @@ fn apparent_fix_is_retested_with_different_randomness() {
         return;
     }
     let dir = create_test_directory();
-    // Use a shell script, because Eddy starts the node 50 times in this test, and Python starts much more slowly.
+    // The node is a shell script, because Eddy starts it 50 times in this test, and Python would start much more
+    // slowly.
     let write_node = |bug: &str| {
         let script = format!(
             "#!/bin/sh\ncoin=$(($(od -An -N1 -tu1 /dev/urandom) % 2))\n{bug}\n\
@@ -325,6 +336,7 @@ fn apparent_fix_is_retested_with_different_randomness() {
         );
         fs::write(dir.path().join("ids"), script).unwrap();
     };
+    // Runs a test with seed 1. Returns whether the test passed, and Eddy's stderr.
     let replay = || {
         let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
             .args("test -q --simulate -w broadcast --bin ids --node-count 1 --time-limit 1 --rate 20 --seed 1".split(' '))
@@ -336,8 +348,8 @@ fn apparent_fix_is_retested_with_different_randomness() {
             String::from_utf8(output.stderr).unwrap(),
         )
     };
-    // The node crashes depending on a coin flip, which the seed determines. So with seed 1, one of these variants
-    // fails, and the other passes although it has the same bug. Put the failing variant first.
+    // Each of these two bugs crashes the node on one outcome of a coin flip, and the seed determines that outcome. With
+    // seed 1, the run therefore fails with one bug and passes with the other. Put the bug that fails first.
     let mut bugs = ["[ $coin = 0 ] && exit 3", "[ $coin != 0 ] && exit 3"];
     write_node(bugs[0]);
     if replay().0 {
@@ -345,7 +357,8 @@ fn apparent_fix_is_retested_with_different_randomness() {
         write_node(bugs[0]);
         assert!(!replay().0);
     }
-    // Switching to the passing variant looks like a fix, but other random numbers expose the bug again.
+    // Switching to the other bug looks like a fix. Eddy then retests with different random numbers, which expose the
+    // bug.
     write_node(bugs[1]);
     let (has_passed, log) = replay();
     assert!(

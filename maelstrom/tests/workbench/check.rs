@@ -1,4 +1,7 @@
 //! Tests `eddy check` on history files in various formats.
+//!
+//! `expect` checks the exit code and looks for the given texts in the output. The exit code is 0 for a valid history, 1
+//! for an invalid history, 2 for an unknown verdict, and 254 for bad arguments or an unreadable file.
 
 use std::fmt::Write as _;
 use std::process::Stdio;
@@ -62,6 +65,7 @@ fn multiple_histories_yield_the_worst_verdict() {
     );
 }
 
+/// `--field` tells Eddy what a field of the file means. `--answer` tells Eddy what a result, such as "yep", means.
 #[test]
 fn field_and_answer_options_control_parsing() {
     let eddy = Eddy::new();
@@ -91,7 +95,8 @@ fn field_and_answer_options_control_parsing() {
     }
 }
 
-/// A dialect is the set of options that describes a history file's format. `--strict` refuses to infer these options.
+/// A *dialect* is the set of options that describes a history file's format. Eddy normally infers the dialect, and
+/// `--print-dialect` prints it. With `--strict`, Eddy infers nothing, so the options must be passed explicitly.
 #[test]
 fn printed_dialect_options_satisfy_strict_mode() {
     let eddy = Eddy::new();
@@ -145,8 +150,8 @@ fn history_can_be_read_from_stdin() {
     ProcessOutput::from(output).expect(1, &["-: invalid"]);
 }
 
-/// Key 1 is trivial to check. On key 2, sixty strings are appended concurrently, and a read returns an impossible
-/// value. An exhaustive search of that key would take years.
+/// Key 1 is trivial to check. Key 2 has sixty concurrent appends, followed by a read that returns an impossible value.
+/// Trying every order of those appends would take years, so the check times out with a verdict for key 1 only.
 #[test]
 fn timeout_reports_the_keys_decided_so_far() {
     let mut text = String::new();

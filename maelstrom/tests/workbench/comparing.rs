@@ -1,5 +1,7 @@
-//! End-to-end tests of `eddy scorecard`, `eddy rank`, `eddy traffic` and simulated suites. Other test modules also use
-//! the fixtures and helpers in this module.
+//! End-to-end tests of `eddy scorecard`, `eddy rank`, `eddy traffic` and `eddy suite --bench simulated`. Other test
+//! modules also use the fixtures and helpers in this module.
+//!
+//! Names such as `3b` and `5a` are the numbers of Fly.io's challenges.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -10,7 +12,8 @@ use tempfile::TempDir;
 
 use crate::simulated::python_path;
 
-/// A broadcast node that sends each value to all other nodes only once, so values are lost during a partition.
+/// A broadcast node that sends each value to its peers once and never retries. A partition therefore causes lost
+/// values.
 const NO_RETRY_NODE: &str = r#"
 import json, sys
 values = []
@@ -30,7 +33,7 @@ for line in sys.stdin:
         send(message["src"], {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], **extra})
 "#;
 
-/// An echo node. With the argument `noisy`, it also prints a non-message line to stdout, which Eddy treats as a bug.
+/// An echo node. With the argument `noisy`, it also prints a debug line to stdout, which Eddy treats as a bug.
 const ECHO_NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 for line in sys.stdin:
@@ -43,8 +46,8 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// A unique-ids node that builds IDs from its start time. The IDs are unique only if the nodes start at different
-/// times.
+/// A node for the unique-ids workload. It builds IDs from its start time, so the IDs are unique only if the nodes start
+/// at different times.
 const START_TIME_ID_NODE: &str = r#"#!/usr/bin/env python3
 import json, sys, time
 start = time.time_ns()
@@ -74,7 +77,8 @@ for line in sys.stdin:
 /// A node that makes a system call that the simulator does not support.
 const UNSUPPORTED_SYSCALL_NODE: &str = "#!/usr/bin/env python3\nimport os\nos.chroot('missing')\n";
 
-/// A stand-in for Maelstrom that reports a valid run of challenge 3d with 24 messages per operation.
+/// A stand-in for Maelstrom. It always reports a valid broadcast run with 24 messages per operation, which is within
+/// the limit of challenge 3d but not of 3e.
 const FAKE_MAELSTROM: &str = r#"#!/bin/sh
 run=store/broadcast/run$$
 mkdir -p $run
@@ -88,8 +92,8 @@ ln -s broadcast/run$$ store/latest
 /// Creates a temporary directory that contains the node scripts above and the fake Maelstrom.
 pub(crate) fn create_test_directory() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    // Broadcast runs start up to 25 nodes. To start them faster, bypass any wrapper script and skip site packages
-    // (`-S`).
+    // Broadcast runs start up to 25 nodes. To speed this up, call the Python binary directly instead of through a
+    // wrapper script, and skip importing the `site` module (`-S`).
     let with_fast_python = |script| format!("#!{} -S{script}", python_path().unwrap_or("python3"));
     for (name, text) in [
         ("maelstrom-broadcast", &*with_fast_python(NO_RETRY_NODE)),
@@ -110,7 +114,7 @@ pub(crate) fn create_test_directory() -> TempDir {
     directory
 }
 
-/// Runs Eddy and asserts its exit code. Returns stderr after a usage error (code 254), and stdout otherwise.
+/// Runs Eddy and asserts its exit code. Returns stderr if the code is 254 (a usage error), and stdout otherwise.
 pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, code: i32) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(arguments.split(' '))
@@ -125,7 +129,7 @@ pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, code: i32) -> String {
     if code == 254 { stderr } else { stdout }
 }
 
-/// Returns whether this machine can simulate Python nodes. If not, reports the test as skipped.
+/// Returns whether Python nodes can be simulated here. If not, also reports the calling test as skipped.
 pub(crate) fn can_simulate() -> bool {
     let is_supported =
         python_path().is_some() && eddy_bench::host::SupervisedHost::check_available().is_ok();

@@ -1,4 +1,8 @@
 //! Tests the command-line interface: behavior on a full disk, help texts, and the commands that read stored runs.
+//!
+//! In a command line, `NODE` stands for the path of a test node. An optional argument makes that node misbehave.
+//! `expect(code, texts)` asserts that Eddy exited with `code` and printed all of `texts`. Exit code 254 means a usage
+//! error.
 
 use std::process::{Command, Stdio};
 
@@ -14,7 +18,8 @@ pub(super) fn parse_json(text: &str) -> Json {
 fn verdict_is_printed_even_if_the_disk_is_full() {
     let eddy = Eddy::new();
     let run = eddy.command("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100 -q");
-    // Limit files to 2 KiB. SIGXFSZ stays ignored across `exec`, so an oversized write fails instead of killing Eddy.
+    // Simulate a full disk by limiting files to four 512-byte blocks. The shell ignores SIGXFSZ, and Eddy inherits that
+    // setting. A write beyond the limit therefore returns an error instead of killing Eddy.
     let script = "trap '' XFSZ; ulimit -f 4; exec \"$0\" \"$@\"";
     let output = Command::new("/bin/sh")
         .args(["-c", script])
@@ -47,6 +52,7 @@ fn stored_runs_can_be_analyzed_compared_and_listed() {
     eddy.run(&format!("{echo} --rate 20 --junit a.xml"))
         .expect(0, &["seed 7: echo, 2 nodes, 2 clients"]);
     let first_run = eddy.path("store/latest").canonicalize().expect("a run");
+    // The argument `extra` makes the node add an unexpected field to its replies.
     eddy.run(&format!("{echo} --rate 40 --junit b.xml -- extra"))
         .expect(1, &["INVALID", "next:   eddy workloads echo"]);
     let read_junit =
@@ -55,7 +61,8 @@ fn stored_runs_can_be_analyzed_compared_and_listed() {
     assert!(read_junit("b.xml").contains("<failure message=\"Invalid: "));
 
     assert_complete_results(&eddy);
-    // Per-key results are stored in subdirectories like this one, which must not be mistaken for runs.
+    // Some workloads store their results for each key in a subdirectory of the run. Create such a subdirectory, to
+    // check that Eddy does not mistake it for another run.
     let key_directory = first_run.join("independent/0");
     std::fs::create_dir_all(&key_directory).expect("a directory can be made");
     std::fs::copy(
@@ -94,7 +101,7 @@ fn stored_runs_can_be_analyzed_compared_and_listed() {
     list.expect(0, &["INVALID", "and 1 older runs"]);
 }
 
-/// Checks the `results.json` of the run whose node replied with an unknown field.
+/// Checks the `results.json` of the latest run, in which the node added the unexpected field `surprise` to its replies.
 fn assert_complete_results(eddy: &Eddy) {
     let results = eddy.results();
     assert_eq!(results["verdict"], "invalid");
@@ -123,13 +130,15 @@ fn assert_complete_results(eddy: &Eddy) {
 #[test]
 fn custom_suite_is_checked_against_its_targets() {
     let eddy = Eddy::new();
+    // Get the path that the placeholder `NODE` stands for.
     let node = eddy
         .command("NODE")
         .get_args()
         .next()
         .map(|node| node.to_owned());
     let node = node.expect("a path").into_string().expect("UTF-8");
-    // The table `ours` holds a suite's targets: the minimum fraction of successful operations, and the maximum latency.
+    // The TOML table `ours` holds the suite's targets. `ok` is the minimum fraction of successful operations, and `max`
+    // is the maximum latency.
     let suite = |name: &str, max: f64| {
         format!(
             "[[suite]]\nname = \"{name}\"\nbin = \"{node}\"\nargs = [\"nothing\"]\n\

@@ -1,9 +1,11 @@
-//! Checks that the `eddy` and `make` commands in the documentation are valid. This covers the README, the lessons and
-//! the introductory pages of the manual.
+//! Checks that the `eddy` and `make` commands in the documentation are valid. The check covers the README, the lessons
+//! (`challenges/*/README.md`) and the introductory pages in `docs/`.
 //!
-//! Eddy runs against nodes that exit immediately, so a test ends as soon as its options have been validated. `make`
-//! runs with `--dry-run`, and any `eddy` commands that it prints are checked in the same way. The book's tests cover
-//! `make lesson-NAME`.
+//! To keep the check fast, all node programs are replaced with stubs that exit immediately. An `eddy` command therefore
+//! ends soon after it has validated its options. A `make` command runs with `--dry-run`, and any `eddy` commands that
+//! it prints are then checked too.
+//!
+//! `make lesson-NAME` has its own tests in `book/tests/lessons.rs`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -26,8 +28,8 @@ const PAGES: [&str; 4] = [
 /// Eddy's exit code for bad arguments.
 const USAGE_ERROR: i32 = 254;
 
-/// The subcommands that are actually run, because they need no stored runs and terminate on their own. For all other
-/// subcommands, only the arguments are parsed.
+/// The subcommands that this test really runs. They terminate on their own, and do not need the results of an earlier
+/// run. Any other subcommand runs with `--help`, so that Eddy only parses its arguments.
 const EXECUTED_COMMANDS: [&str; 7] = [
     "anomalies",
     "new",
@@ -42,7 +44,7 @@ fn repository_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }
 
-/// Returns the names of the challenges, which are also the names of their binaries.
+/// Returns the names of the challenges. Each challenge has a solution binary with the same name.
 fn challenge_names() -> Vec<String> {
     fs::read_dir(repository_root().join("challenges"))
         .unwrap()
@@ -56,7 +58,8 @@ fn build_directory() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_eddy")).parent().unwrap()
 }
 
-/// Returns the `eddy` and `make` commands in a shell line, with the prompt, comments and pipes removed.
+/// Returns the `eddy` and `make` commands in a line of shell code. Removes the prompt, any comment, and the rest of a
+/// pipeline after its first command.
 fn commands_in_line(line: &str) -> impl Iterator<Item = String> {
     let line = line.trim().trim_start_matches("$ ");
     let line = line.split(" #").next().unwrap_or_default();
@@ -67,7 +70,7 @@ fn commands_in_line(line: &str) -> impl Iterator<Item = String> {
         .map(str::to_owned)
 }
 
-/// Returns the commands in the code blocks and the inline code of a Markdown page.
+/// Returns the commands in a Markdown page, from both code blocks and inline code.
 fn commands_in_page(page: &str) -> Vec<String> {
     let mut commands = Vec::new();
     for (index, part) in page.split("```").enumerate() {
@@ -83,13 +86,14 @@ fn commands_in_page(page: &str) -> Vec<String> {
     commands
 }
 
-/// A temporary directory that contains Eddy, a stub for each solution, and a stub for the user's program. A solution's
-/// stub runs the real solution without input, and records any usage error in the file `rejected`.
+/// A temporary directory that contains the `eddy` binary, a stub for the user's program, and a stub for each
+/// challenge's solution. The stub for a solution runs the real binary with empty input. If that binary rejects its
+/// arguments, the stub writes the error to a file named `rejected`.
 struct Sandbox(TempDir);
 
 impl Sandbox {
-    /// Creates the sandbox. If the solutions have not been built, reports the test as skipped and returns `None`. `make
-    /// test` builds them.
+    /// Creates the sandbox. This requires the solution binaries, which `make test` builds. If they are missing, reports
+    /// the test as skipped and returns `None`.
     fn new() -> Option<Sandbox> {
         let solutions = challenge_names();
         if !solutions
@@ -101,14 +105,16 @@ impl Sandbox {
         }
         let sandbox = Sandbox(TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).unwrap());
         for solution in solutions {
-            // The real program validates its arguments, and then exits because it has no input.
+            // The real binary validates its arguments, and then exits because it has no input. Exit code 2 means that
+            // the arguments were invalid.
             let script = format!(
                 "errors=$(\"$BUILT/{solution}\" \"$@\" 2>&1 </dev/null)\n\
                  [ $? -ne 2 ] || echo \"$errors\" >>\"$SANDBOX/rejected\""
             );
             sandbox.write_script(&format!("target/release/{solution}"), &script);
         }
-        // Use a hard link, not a symbolic one, because Eddy looks for the solutions next to its resolved path.
+        // Eddy looks for the solutions in its own directory, after resolving symbolic links. Use a hard link, so that
+        // Eddy finds the stubs instead of the real solutions.
         let eddy = sandbox.0.path().join("target/release/eddy");
         fs::hard_link(env!("CARGO_BIN_EXE_eddy"), eddy).unwrap();
         Some(sandbox)
@@ -128,7 +134,7 @@ impl Sandbox {
             .env("SANDBOX", self.0.path())
             .env("BUILT", build_directory())
             .env_remove("MAELSTROM")
-            // Do not inherit the variables of an outer make.
+            // If this test runs under `make`, do not inherit that command's flags and variables.
             .env_remove("MAKEFLAGS")
             .output()
             .unwrap()
@@ -167,7 +173,7 @@ impl Sandbox {
         let should_run =
             EXECUTED_COMMANDS.contains(&words[0]) && is_complete && !is_endless && !needs_maelstrom;
 
-        // `eddy new` needs a directory that does not already contain the user's program.
+        // Start with an empty directory, because `eddy new` fails if the program that it would create already exists.
         let directory = self.0.path().join("work");
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir(&directory).unwrap();
@@ -196,10 +202,10 @@ impl Sandbox {
         }
         let error = String::from_utf8_lossy(&output.stderr);
         match output.status.code() {
-            // The stubs are not working nodes, so a failed run (1) or an aborted run (255) also means that the
-            // arguments were accepted.
+            // The stubs are not working nodes, so the test itself may fail (exit code 1) or abort (255). In both cases,
+            // Eddy has accepted the arguments.
             Some(0 | 1 | 255) => Ok(()),
-            // Some commands need simulation, which macOS and some containers lack.
+            // Some commands need simulation, which is not available on macOS or in some containers.
             Some(USAGE_ERROR)
                 if SupervisedHost::check_available().is_err() && error.contains("simulat") =>
             {

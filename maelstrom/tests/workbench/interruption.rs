@@ -8,8 +8,8 @@ use crate::console::parse_json;
 use crate::processes::{Eddy, EddyProcess, ProcessOutput, wait_for};
 use crate::simulated::python_path;
 
-/// The arguments for a run that continues until Eddy is signaled. The nodes never forward values, so some values are
-/// always missing on the other node, as if they were still in flight.
+/// The arguments for a run that continues until Eddy receives a signal. The two nodes never forward values to each
+/// other, so each node always lacks some values, as if those values were still in flight.
 const ENDLESS_RUN: &str = "test -w broadcast --bin NODE --node-count 2 --time-limit 600 --rate 200 \
                        --junit report.xml";
 
@@ -73,6 +73,7 @@ fn interrupted_run_with_in_flight_values_is_reported_as_unknown() {
 #[test]
 fn interrupted_run_with_an_anomaly_is_reported_as_invalid() {
     let eddy = Eddy::new();
+    // The argument `deny` makes the node reject every request with the error text "not today".
     let arguments = ENDLESS_RUN.replace("-w broadcast", "-w echo") + " -- deny";
     let mut process = start_run(&eddy, &arguments);
     process.send_signal("-TERM");
@@ -88,8 +89,8 @@ fn repeated_signals_during_recovery_count_as_one_interrupt() {
         let log = std::fs::read_to_string(&log).unwrap_or_default();
         log.contains("Waiting for recovery").then_some(())
     });
-    // Send several signals, as the `timeout` utility does: it signals first the program and then its process group.
-    // Eddy can start its analysis between the two signals, and the second signal must not abort the analysis.
+    // Send several signals. The `timeout` utility sends two: one to the program, and then one to its process group.
+    // Eddy may start its analysis between the two signals, and the second signal must not abort the analysis.
     for _ in 0..5 {
         process.send_signal("-TERM");
     }
@@ -98,8 +99,12 @@ fn repeated_signals_during_recovery_count_as_one_interrupt() {
         .expect(255, &["UNKNOWN", "interrupted after "]);
 }
 
-/// A broadcast node whose reads are empty. A run of 1 s has its final reads after 11 s, so later requests come from the
-/// recovery check. The node then interrupts the process whose ID is in the file that its argument names.
+/// A broadcast node that always answers reads with an empty set, and that interrupts Eddy during the *recovery check*.
+/// This check follows the final reads, and tests whether the cluster has recovered.
+///
+/// The test's time limit is 1 s, and Eddy then pauses for 10 s, so the final reads arrive after 11 s. Any request after
+/// 12 s therefore belongs to the recovery check, and makes the node send SIGINT to Eddy. The node's argument is the
+/// path of a file that contains Eddy's process ID.
 const INTERRUPTING_NODE: &str = r#"
 import json, os, signal, sys, time
 start = time.monotonic()
@@ -114,6 +119,7 @@ for message in map(json.loads, sys.stdin):
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
 "#;
 
+/// A *swarm* is a search for failures over many randomized runs.
 #[test]
 fn interrupted_recovery_check_does_not_fail_a_swarm() {
     let Some(python) = python_path() else {

@@ -58,7 +58,7 @@ fn read_from_start(file: &mut File) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Searches the `PATH` for a program with one of these names.
+/// Searches the `PATH` for each of `names` in turn, and returns the first program found.
 pub(super) fn find_program(names: &[&str]) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     let directories: Vec<PathBuf> = std::env::split_paths(&path).collect();

@@ -1,4 +1,8 @@
 //! Tests how Eddy handles oversized inputs, full disks and control characters.
+//!
+//! `expect` checks the exit code and looks for the given texts in the output. Exit code 2 means an unknown verdict, 254
+//! means bad arguments, and 255 means that the command was aborted. `NODE` in a command line stands for the path of a
+//! node program.
 
 use std::fs;
 use std::process::Command;
@@ -8,12 +12,12 @@ use eddy_judge::{edn, history};
 
 use crate::processes::{Eddy, ProcessOutput};
 
-/// The shell commands with which a script node replies to `init`.
+/// Shell commands that read the `init` message and reply to it.
 const INIT_HANDLER: &str = r#"read -r line
 echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 "#;
 
-/// Runs Eddy in a shell, after the commands in `setup`.
+/// Starts a shell, runs the commands in `setup`, and then runs Eddy with `arguments` in the same shell.
 fn run_with_shell_setup(eddy: &Eddy, setup: &str, arguments: &str) -> ProcessOutput {
     let run = eddy.command(arguments);
     let output = Command::new("/bin/sh")
@@ -25,7 +29,8 @@ fn run_with_shell_setup(eddy: &Eddy, setup: &str, arguments: &str) -> ProcessOut
     ProcessOutput::from(output.unwrap())
 }
 
-/// Runs `eddy test` on a node that replies to `init` and then executes `script`. The address space is limited to 2 GB.
+/// Runs `eddy test` with a shell script as the node. The node replies to `init`, and then executes `script`. Eddy's
+/// address space is limited to 2 GB.
 fn run_script_node(eddy: &Eddy, script: &str) -> ProcessOutput {
     fs::write(eddy.path("node.sh"), format!("{INIT_HANDLER}{script}")).unwrap();
     let test = "test -q -w echo --node-count 1 --time-limit 1000 --bin /bin/sh -- node.sh";
@@ -113,6 +118,7 @@ fn unread_message_flood_aborts_the_run_and_truncates_the_log() {
     let eddy = Eddy::new();
     let data = "x".repeat(1 << 20);
     let line = format!(r#"{{"src":"n0","dest":"n0","body":{{"type":"x","data":"{data}"}}}}"#);
+    // The node sends this 1 MiB message to itself over and over, and never reads its input.
     fs::write(eddy.path("line"), line + "\n").unwrap();
     let run = run_script_node(&eddy, "while cat line; do :; done");
     run.expect(255, &["256 MiB of messages unread, n0 the most"]);

@@ -1,5 +1,8 @@
-//! Tests `eddy live`, which runs a cluster that the user controls interactively. The tests control it over HTTP and
-//! from a browser. Every wait has a timeout.
+//! Tests `eddy live`, which runs a cluster that the user controls interactively. The tests control the cluster over
+//! HTTP and from a browser. All helpers that wait for a condition have a timeout, so that no test can hang.
+//!
+//! In a command line, `NODE` stands for the path of a test node. An argument such as `exit` or `deny` makes that node
+//! misbehave.
 
 mod browser;
 mod cluster;
@@ -108,7 +111,7 @@ fn cluster_can_be_controlled_over_http() {
         "requests by hand are part of the run"
     );
 
-    // The commands that were sent over HTTP can now be replayed as a test.
+    // The run saved the commands that it received over HTTP. `eddy test` can replay them.
     let run = eddy.run(
         "test -w echo --bin NODE --node-count 3 --rate 20 --schedule store/latest/schedule.jsonl",
     );
@@ -128,7 +131,7 @@ fn idle_cluster_keeps_running_and_reports_unchecked_requests() {
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 20");
     let near_zero_rate = json!({ "do": "traffic", "rate": 1e-9 });
     assert_eq!(cluster.post("commands", &near_zero_rate).0, 200);
-    // The extra field `note` makes this a request that the checkers ignore.
+    // The workload's own requests have no `note` field, so the checkers ignore this request.
     let echo = json!({ "type": "echo", "echo": 1, "note": 2 });
     for _ in 0..3 {
         assert_eq!(cluster.post("nodes/n0", &echo).0, 200);
@@ -139,7 +142,8 @@ fn idle_cluster_keeps_running_and_reports_unchecked_requests() {
     assert!(text.contains("the checkers do not count it"), "{text}");
 }
 
-/// Browsers open at most six connections per server. If each tab kept a connection open, this page could not load.
+/// A browser opens at most six connections per server. If each tab kept a connection open, the ninth tab in this test
+/// could not load.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn page_works_with_eight_other_browser_tabs_open() {
@@ -165,6 +169,7 @@ fn page_works_with_eight_other_browser_tabs_open() {
 #[test]
 fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
     let eddy = Eddy::new();
+    // With `exit`, the node exits on its fifth request.
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 50 -- exit");
     cluster.wait_until("the node ended by itself", |state| {
         state["nodes"]["n0"]["state"] == "killed"
@@ -194,6 +199,7 @@ fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
     assert!(eddy.path("store/latest/index.html").is_file());
 }
 
+/// `--from` and `--at` replay a stored run up to the given second, and then hand control to the user.
 #[test]
 fn resumed_cluster_replays_the_run_and_reports_differences() {
     let eddy = Eddy::new();
@@ -220,6 +226,7 @@ fn resumed_cluster_replays_the_run_and_reports_differences() {
     assert!(text.contains("Everything looks good!"), "{text}");
     assert!(text.contains("eddy live --from store/echo/2"), "{text}");
 
+    // Replay with a different program. With `deny`, the node answers every request with an error.
     let other_program = eddy.path("other");
     let script = format!(
         "#!/bin/sh\nexec '{}' deny\n",
@@ -235,8 +242,8 @@ fn resumed_cluster_replays_the_run_and_reports_differences() {
     });
 }
 
-/// Returns the path of a workspace binary. If the binary has not been built, reports the test as skipped and returns
-/// `None`.
+/// Returns the path of a binary from this Cargo workspace. If the binary has not been built, reports the test as
+/// skipped and returns `None`.
 fn challenge_binary(name: &str) -> Option<PathBuf> {
     let path = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
     if !path.is_file() {
@@ -250,21 +257,21 @@ fn challenge_binary(name: &str) -> Option<PathBuf> {
 fn start_with_browser(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> {
     let program = challenge_binary(name)?;
     let browser = Browser::open()?;
-    // The options are split at spaces, which the program's path may contain.
+    // `Cluster::start` splits the options at spaces, and the program's path may contain spaces. Use a symlink instead.
     std::os::unix::fs::symlink(program, eddy.path(name)).expect("a link can be made");
     let options = format!("-w {name} --bin ./{name} {options}");
     Some((Cluster::start(eddy, &options), browser))
 }
 
-/// Returns the current leader, if there is one.
+/// Returns the leader that the title of the cluster's status table names, if any.
 fn current_leader(state: &Json) -> Option<String> {
     let title = state["table"]["title"].as_str()?;
     let (leader, _) = title.split_once(" leads in term")?;
     Some(leader.to_owned())
 }
 
-/// Follows a student's steps: find a vote request, watch an entry become committed, then kill the leader and wait for a
-/// new leader.
+/// Uses the page as a student would: finds a vote request, watches an entry become committed, kills the leader, and
+/// waits for a new leader.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn browser_shows_raft_votes_commits_and_failover() {
@@ -281,7 +288,8 @@ fn browser_shows_raft_votes_commits_and_failover() {
         "there is a run",
         "document.documentElement.dataset.ready === 'true'",
     );
-    // The list updates shortly after the filter text changes. Until then, its first row is a different message.
+    // Types `filter` into the filter box of the message list, and clicks the first row. The list updates with a short
+    // delay, so the closure first waits until that row shows `label`.
     let select_message = |page: &mut Browser, text: &str, label: &str| {
         page.evaluate(&format!(
             "{{ const text = document.getElementById('text'); text.value = {text:?}; text.dispatchEvent(new Event('input')); }}"
@@ -308,6 +316,7 @@ fn browser_shows_raft_votes_commits_and_failover() {
         "the entry of the leader is hollow",
         "document.querySelector('.cluster .leads .squares .open[data-entry=\"1\"]') !== null",
     );
+    // Jump to 2 s into the run.
     page.evaluate("location.hash = 't=2'");
     page.wait_until(
         "the entry is solid",
@@ -333,7 +342,7 @@ fn browser_shows_raft_votes_commits_and_failover() {
             "document.querySelector('.command').dispatchEvent(new KeyboardEvent('keydown', {{ key: '{key}', bubbles: true }}))"
         )
     };
-    // The arrow keys move the kill command in time.
+    // The right arrow key postpones the kill command, and the left arrow key moves it back.
     page.evaluate(&key_press_script("ArrowRight"));
     page.wait_until(
         "the state before the command is unchanged",
@@ -345,6 +354,7 @@ fn browser_shows_raft_votes_commits_and_failover() {
         "another node leads",
         &format!("{leader_expression} !== '' && {leader_expression} !== '{first_leader}'"),
     );
+    // Clear the ready flag, so that the wait below cannot succeed before the page has reloaded.
     page.evaluate("document.documentElement.dataset.ready = 'stale'");
     page.navigate(&format!("{}/", cluster.base_url));
     page.wait_until(

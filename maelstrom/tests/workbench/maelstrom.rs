@@ -1,4 +1,7 @@
-//! Tests Eddy's Maelstrom integration. A fake Maelstrom writes files that were recorded with the real Maelstrom 0.2.4.
+//! Tests how Eddy launches Maelstrom and reads its results. The tests use a fake Maelstrom, which only copies files
+//! that the real Maelstrom 0.2.4 produced.
+//!
+//! Eddy's exit code is 1 for an invalid run, 254 for a usage error, and 255 for an aborted run.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -9,8 +12,9 @@ use tempfile::TempDir;
 
 use super::limited::find_program;
 
-/// A script that copies the directory `recorded` into the store as a new run. The script also appends a line to the
-/// file `started`, and puts the line count in the run's name, so the newest run sorts last.
+/// The script of the fake Maelstrom. It creates a new run by copying the directory `recorded` into Maelstrom's `store`
+/// directory. The script counts its runs by appending a line to the file `started`. The count is part of each run's
+/// name, so the newest run sorts last.
 const FAKE_MAELSTROM: &str = r#"#!/bin/sh
 echo run >> ../../started
 run=store/broadcast/20260101T00000$(($(wc -l < ../../started))).000Z
@@ -19,11 +23,13 @@ cp -R ../../recorded $run
 echo "Wrote $run/results.edn"
 "#;
 
-/// A directory with a node, a fake Maelstrom, and a `bin` directory that serves as the entire `PATH`.
+/// A temporary directory that contains a dummy node program, the fake Maelstrom and a `bin` directory. The tests set
+/// `PATH` to that `bin` directory alone.
 struct TestDirectory(TempDir);
 
 impl TestDirectory {
-    /// Creates a directory whose fake Maelstrom stores an invalid run, in which two nodes never exchange values.
+    /// Creates a test directory in which the fake Maelstrom produces an invalid broadcast run. The run's two nodes
+    /// never exchange their values.
     fn new() -> TestDirectory {
         let dir = TestDirectory(tempfile::tempdir().unwrap());
         fs::create_dir(dir.path("bin")).unwrap();
@@ -43,8 +49,8 @@ impl TestDirectory {
         dir
     }
 
-    /// Creates a directory whose fake Maelstrom stores a run without results. The run contains a copy of the log
-    /// fixture `excerpt`, under the file name `name`.
+    /// Creates a test directory in which the fake Maelstrom produces a run that has no `results.edn`. The sample log
+    /// named `fixture` is copied into the run as `file_name`.
     fn with_excerpt(excerpt: &str, name: &str) -> TestDirectory {
         let dir = TestDirectory::new();
         fs::remove_file(dir.path("recorded/results.edn")).unwrap();
@@ -62,7 +68,8 @@ impl TestDirectory {
         fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).unwrap();
     }
 
-    /// Runs a program, and returns its exit code and its output with whitespace collapsed.
+    /// Runs a program, and returns its exit code and its output. Each stretch of whitespace in the output is replaced
+    /// by one space.
     fn run(&self, program: &Path, arguments: &str) -> (i32, String) {
         let output = Command::new(program)
             .args(arguments.split_whitespace())
@@ -180,7 +187,8 @@ fn missing_tool_is_reported_before_the_first_run() {
 #[test]
 fn progress_is_printed_before_the_next_run_starts() {
     let dir = TestDirectory::new();
-    // Eddy's stdout goes to the file `screen`. In run N, the fake Maelstrom copies the output so far to `N.seen`.
+    // The script `to-file` redirects Eddy's stdout to the file `screen`. During run N, the fake Maelstrom saves a
+    // snapshot of `screen` as `N.seen`.
     let fake_maelstrom =
         format!("{FAKE_MAELSTROM}cat ../../screen > ../../$(($(wc -l < ../../started))).seen\n");
     dir.write_script("maelstrom", &fake_maelstrom);
@@ -202,6 +210,7 @@ fn progress_is_printed_before_the_next_run_starts() {
     assert_eq!(rows, ["3a", "3b"], "{output_at_third_run}");
 }
 
+/// Each run has a file `load.json`, which holds the machine's load average. The test overwrites that file.
 #[test]
 fn traffic_report_mentions_load_only_if_the_machine_was_overloaded() {
     let dir = TestDirectory::new();

@@ -1,5 +1,5 @@
-//! Tests compatibility with scripts written for Maelstrom. Such scripts rely on standard output, `store/latest` and its
-//! files.
+//! Tests that Eddy is compatible with scripts that were written for Maelstrom. Such scripts read the standard output,
+//! and the files in `store/latest`.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use crate::processes::{Eddy, split_arguments};
 
+/// The arguments of a short test. `split_arguments` replaces `NODE` with the path of a node program.
 const ECHO_TEST: &str = "test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 50";
 
 const SUCCESS_LINE: &str = "Everything looks good! ヽ(‘ー`)ノ";
@@ -55,6 +56,7 @@ fn directory_in_place_of_latest_link_is_ignored_with_a_warning() {
         fs::write(eddy.path(directory).join("history.edn"), "").unwrap();
     }
     let warning = "store/latest is a directory, not a link";
+    // `expect` checks the exit code, and checks that the output contains each of the strings.
     eddy.run(ECHO_TEST).expect(0, &[warning, SUCCESS_LINE]);
     eddy.run("analyze").expect(0, &[SUCCESS_LINE]);
 }

@@ -1,4 +1,6 @@
 //! Tests the `eddy` binary against real node processes, and provides helpers for the other test modules.
+//!
+//! Eddy's exit code is 0 for a valid run, 1 for an invalid run, 254 for bad arguments, and 255 for an aborted run.
 
 use std::fs::File;
 use std::fs::Permissions;
@@ -10,8 +12,8 @@ use std::time::{Duration, Instant};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-/// Returns the path of the node in `examples/misbehave.rs`, which Cargo builds along with the tests. The node's first
-/// argument selects a misbehavior. Without an argument, the node behaves correctly.
+/// Returns the path of the test node that Cargo builds from `examples/misbehave.rs`. The node's first argument selects
+/// a misbehavior, such as `exit` or `garbage`. Without an argument, the node behaves correctly.
 pub(super) fn misbehaving_node_path() -> PathBuf {
     let test = std::env::current_exe().expect("the test binary has a path");
     let target = test
@@ -23,8 +25,8 @@ pub(super) fn misbehaving_node_path() -> PathBuf {
     node
 }
 
-/// Splits a command line at whitespace, and then replaces `NODE` with the path of the misbehaving node. That path may
-/// contain spaces.
+/// Splits a command line at whitespace, and replaces `NODE` with the path of the misbehaving node. The replacement
+/// comes after the split, because the path may contain spaces.
 pub(super) fn split_arguments(arguments: &str) -> impl Iterator<Item = String> {
     let node = misbehaving_node_path().display().to_string();
     arguments
@@ -98,7 +100,7 @@ impl ProcessOutput {
     }
 }
 
-/// The timeout for every wait. Even on a busy machine, only a bug makes a wait take this long.
+/// The timeout of `wait_for`. It is so long that only a bug can make it expire, even on a busy machine.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Polls until the closure returns a value. Panics after a timeout.
@@ -117,7 +119,8 @@ pub(super) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>
     }
 }
 
-/// An Eddy process that runs in the background. Its output goes to a file, so that no pipe can fill up.
+/// An Eddy process that runs in the background. Its output goes to a file, because an unread pipe could fill up and
+/// block the process.
 pub(super) struct EddyProcess {
     child: Child,
     output: PathBuf,
@@ -161,7 +164,7 @@ impl EddyProcess {
 
 impl Drop for EddyProcess {
     fn drop(&mut self) {
-        // The process has already exited unless the test failed.
+        // If the test passed, the process has already exited. If the test failed, it may still be running.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -288,14 +291,14 @@ fn killed_nodes_restart_and_paused_nodes_resume() {
     for event in [":killed", ":paused"] {
         assert!(history.contains(event), "{event} is missing");
     }
-    // Check only that the nodes were restarted and resumed. How many operations succeed between the faults depends on
-    // the machine.
+    // Check that the nodes were restarted and resumed. Do not check how many operations succeeded between the faults,
+    // because that depends on the machine.
     for event in [":started", ":resumed"] {
         assert!(history.contains(event), "{event} is missing");
     }
 }
 
-/// An echo node as a shell script, without a `#!` line.
+/// A shell script that implements an echo node. It deliberately has no `#!` line.
 const SHELL_NODE: &str = r#"
 echo started >> "$EDDY_DATA_DIR/starts"
 while read -r line; do
@@ -352,7 +355,8 @@ fn nodes_exit_when_eddy_is_killed() {
     assert_eq!(signal_running_eddy("-KILL"), None);
 }
 
-/// Sends a signal to Eddy in the middle of a run, waits for Eddy and all nodes to exit, and returns Eddy's exit code.
+/// Sends a signal to Eddy in the middle of a run, and waits for Eddy and all nodes to exit. Returns Eddy's exit code,
+/// or `None` if the signal killed Eddy before it could exit.
 fn signal_running_eddy(signal: &str) -> Option<i32> {
     let eddy = Eddy::new();
     let mut process = EddyProcess::start(
@@ -404,8 +408,9 @@ fn closed_stderr_does_not_prevent_the_verdict() {
     }
 }
 
-/// Users need relative arguments for `--bin /usr/bin/python3 -- node.py`. They need unresolved symlinks for `--bin
-/// .venv/bin/python`, because Python finds its virtual environment through the path of the link.
+/// A node's arguments may be relative paths, as in `--bin /usr/bin/python3 -- node.py`. If the program is a symlink, as
+/// in `--bin .venv/bin/python`, Eddy must not resolve it. Python uses the link's own path to find its virtual
+/// environment.
 #[test]
 fn relative_arguments_work_and_symlinks_are_not_resolved() {
     let eddy = Eddy::new();
@@ -420,6 +425,7 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
     eddy.run("test -w echo --bin /bin/sh --node-count 1 --time-limit 1 -- node.sh")
         .expect(0, &["Everything looks good!"]);
 
+    // This script starts the node only if it is invoked through a link named `environment`.
     let link_only_script =
         format!("#!/bin/sh\ncase $0 in */environment) exec '{node}';; esac\nexit 3\n");
     write("program", link_only_script);

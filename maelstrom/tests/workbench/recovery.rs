@@ -1,6 +1,6 @@
-//! Tests how the commands report whether a cluster recovers after the faults end. A cluster is reported as recovered,
-//! slow (it recovers, but late) or stuck (it does not recover). Some tests use a swarm (`--swarm`), which is a search
-//! over many randomized runs.
+//! Tests what `eddy test` reports about a cluster's recovery after the faults end. A cluster is reported as
+//! *recovered*, *slow* (it recovers, but late) or *stuck* (it does not recover). Some tests use a swarm (`--swarm`),
+//! which is a search over many randomized runs. `3b` and `3c` are the names of Fly.io's broadcast challenges.
 
 use std::fs;
 
@@ -45,8 +45,8 @@ while True:
                 send(peer, {"type": "gossip", "values": sorted(values)})
 "#;
 
-/// Runs `eddy test` with `options` on a small cluster of gossip nodes, which receive `arguments`. Asserts that the exit
-/// code is `code`, and returns the output with whitespace collapsed.
+/// Runs `eddy test` on a small cluster of `GOSSIP_NODE`s, and asserts that it exits with `expected_exit_code`. Returns
+/// the output, with consecutive whitespace collapsed into one space.
 fn run_gossip_test(options: &str, arguments: &str, code: i32) -> String {
     let dir = create_test_directory();
     fs::write(dir.path().join("gossip.py"), GOSSIP_NODE).unwrap();
@@ -93,5 +93,7 @@ fn swarm_reports_the_recovery_time_and_the_failovers() {
     assert_eq!(recovery["recovered"], 1, "{recovery}");
     assert!(recovery["worst-s"].as_f64().unwrap() < 3.0, "{recovery}");
     assert!(recovery["outages"].as_u64() > Some(0), "{recovery}");
+    // After the run, Eddy injects outages that each affect a minority of the nodes. An outage counts as a failover if
+    // the remaining nodes accept writes while it lasts.
     assert_eq!(recovery["failovers"], recovery["outages"]);
 }

@@ -1,5 +1,5 @@
-//! Checks that `reference.json` is up to date. That file ships with Eddy and holds the simulated results of this
-//! repository's programs, so that users can compare their own results. `make reference` regenerates it.
+//! Checks that `reference.json` is up to date. That file holds the simulated results of this repository's programs. It
+//! ships with Eddy, so that users have a baseline for their own results. `make reference` regenerates the file.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +9,7 @@ use eddy::internal::{Reference, ReferenceRun, reference_run, reference_seeds};
 use expect_test::expect_file;
 use glomers::{AnyNode, Context, IntoNode};
 
-/// One of our programs and the official challenges that it is measured on.
+/// One of this repository's programs, and the Fly.io challenges on which it is measured.
 struct Program {
     challenges: &'static [&'static str],
     name: String,
@@ -46,8 +46,8 @@ impl Program {
     }
 }
 
-/// Returns one program for each step of a lesson. A step is one version of a challenge's solution, selected with
-/// `--strategy`. The last step is the final solution. It is the default, so it needs no arguments.
+/// Returns one program for each step of a lesson. A lesson builds up a challenge's solution in steps, and `--strategy`
+/// selects a step. The last step is the final solution, which is the default and so needs no arguments.
 fn lesson_steps<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
     challenges: &'static [&'static str],
     make_node: fn(S, &Context) -> M,
@@ -68,8 +68,8 @@ fn solution_only(mut steps: Vec<Program>) -> Vec<Program> {
     steps.split_off(steps.len() - 1)
 }
 
-/// Returns the programs that have reference results. For a challenge that `eddy rank` supports, these are all lesson
-/// steps. For the other multi-node challenges, only the final solution is included.
+/// Returns the programs that have reference results. If `eddy rank` supports a challenge, the list includes every step
+/// of that challenge's lesson. For the other multi-node challenges, the list includes only the final solution.
 fn reference_programs() -> Vec<Program> {
     use broadcast::{Broadcast, Windows};
     let profile = |name: &str, windows: Windows| {
@@ -81,7 +81,7 @@ fn reference_programs() -> Vec<Program> {
             make_node,
         )
     };
-    // Omit the `read-write` step, which is both incorrect and too slow to simulate at this rate.
+    // Omit the `read-write` step, which is incorrect, and too slow to simulate at the challenges' request rate.
     let mut kafka_steps = lesson_steps(&["5b", "5c"], kafka::Variant::node);
     kafka_steps.retain(|step| step.name != "read-write");
     let lists = [
@@ -101,8 +101,9 @@ fn reference_programs() -> Vec<Program> {
     lists.into_iter().flatten().collect()
 }
 
-/// The challenges with 20,000 operations per run. Simulating all of their lesson steps would make `make test` too slow,
-/// so it simulates only their final and one-file solutions.
+/// The challenges with 20,000 operations per run. Simulating all of their lesson steps would make `make test` too slow.
+/// For these challenges, `make test` simulates only two steps: the final solution and the one-file solution
+/// (`--strategy simple`).
 const LARGE_CHALLENGES: [&str; 4] = ["2", "5b", "6b", "6c"];
 
 #[test]
@@ -119,6 +120,7 @@ fn first_seed_matches_the_reference_results() {
             && !expected.is_solution()
             && !expected.is_one_file_solution()
         {
+            // Skip the simulation, and compare only the program's name, arguments and challenges.
             assert_eq!(program.with_runs(expected.runs.clone()), expected);
             continue;
         }

@@ -1,5 +1,8 @@
-//! Checks that a run's report pages are well-formed and complete, and that all text from nodes is escaped. Many tests
-//! use a simulated run whose nodes send hostile text, which would break a page unless it is escaped.
+//! Checks that a run's report pages are well-formed and complete, and that they escape all text from nodes.
+//!
+//! Many tests use `simulate_hostile_gossip`, which simulates a broadcast run with partitions and one kill. Its argument
+//! is the number of requests per second. The run's nodes send *hostile* text, such as a `<script>` tag, which would
+//! break a page that failed to escape it.
 
 pub(crate) mod browser;
 mod links;
@@ -26,7 +29,8 @@ fn messages_page_lists_every_message_and_its_outcome() {
     assert!(sent > received, "no message was lost");
     let reports = Reports::from_run(&run);
     let data = reports.embedded_json("messages.html");
-    // `m.f` holds each message's outcome, as an index into the list `fates`.
+    // The data is stored in columns with one-letter keys. `data["m"]["f"]` holds each message's *fate* (received, lost
+    // and so on), as an index into the list of names in `data["fates"]`.
     let fates = data["m"]["f"].as_array().unwrap();
     assert_eq!(fates.len(), sent);
     let is_received = |fate: &&Json| data["fates"][fate.as_u64().unwrap() as usize] == "received";
@@ -76,11 +80,12 @@ fn plots_shade_every_fault_and_label_each_kind_once() {
             "{name}"
         );
         let rects = svg.descendants().filter(|node| node.has_tag_name("rect"));
+        // Partitions are shaded in this color.
         let partition_rects = rects.filter(|rect| rect.attribute("fill") == Some("#E9DCA0"));
         assert_eq!(
             partition_rects.count(),
             partitions + 1,
-            "with the legend: {name}"
+            "expected one rectangle per partition and one in the legend: {name}"
         );
         let labels = svg.descendants().filter(|node| node.has_tag_name("text"));
         let label_count = labels
@@ -114,6 +119,7 @@ fn index_page_explains_the_failure_and_has_no_broken_links() {
         links::assert_target_exists(&reports, &operations, &link);
     }
     assert!(reports.results.explanation().is_some() && page.contains("<h2>Why</h2>"));
+    // Writing the reports adds the entries `perf` (for the plots) and `timeline` to the results.
     let perf = reports.results.attached("perf").unwrap();
     assert_eq!(
         perf.to_string(),
@@ -144,6 +150,7 @@ fn unwritable_report_warns_without_changing_the_verdict() {
     };
     let missing_directory = Path::new("/nonexistent/directory");
     let warnings = internal::write(missing_directory, &summary, Some(&mut results));
+    // There is one warning for each file that could not be written.
     assert_eq!(warnings.len(), 6, "{warnings:?}");
     for name in ["timeline.html", "latency-raw.svg"] {
         let mentions_file = |warning: &String| warning.contains(name);
@@ -154,6 +161,8 @@ fn unwritable_report_warns_without_changing_the_verdict() {
     assert!(perf.to_string().contains("latency-raw.svg"), "{perf}");
 }
 
+/// On the index page, the CSS class `valid` colors the verdict green. Two leaders in one term prove a bug, but a late
+/// reply does not.
 #[test]
 fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
     let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
@@ -233,6 +242,8 @@ fn per_key_histories_and_anomaly_files_are_written() {
             .read("independent/7/results.edn")
             .contains(":valid? false")
     );
+    // The key `"../x"` becomes the directory name `____x_`, because special characters, including the quotes, are
+    // replaced with underscores.
     assert!(
         reports
             .read("independent/____x_/results.edn")
@@ -288,10 +299,11 @@ fn large_history_report_is_complete_and_bounded_in_size() {
     assert!(reports.file_size("rate.svg") < 100_000);
     assert!(reports.file_size("timeline.html") < 20_000_000);
     let timeline = reports.embedded_json("timeline.html");
+    // The column `i` holds one history index per operation.
     assert_eq!(timeline["ops"]["i"].as_array().unwrap().len(), 100_000);
 }
 
-/// The golden histories are the recorded histories in `bench/tests/golden`.
+/// The *golden histories* are recorded histories that serve as fixtures for the checkers' tests.
 #[test]
 fn every_golden_history_can_be_rendered() {
     let golden_directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("bench/tests/golden");

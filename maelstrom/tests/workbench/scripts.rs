@@ -1,5 +1,5 @@
-//! Runs unit tests, type checks and lints on the JavaScript in Eddy's web pages. These checks need Node.js. Also tests
-//! the repository's shell scripts and workflows.
+//! Checks the parts of the repository that are not written in Rust: the shell scripts, the GitHub workflows, and the
+//! JavaScript in Eddy's web pages. The JavaScript checks (unit tests, type checks and lints) need Node.js.
 
 use std::fs::Permissions;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -59,6 +59,8 @@ fn workflows_pass_lints() {
     }
 }
 
+/// The script that installs Maelstrom must verify its download on macOS, which has `shasum` but no `sha256sum`. This
+/// test provides a fake `shasum` that prints a wrong checksum, so the script must reject the download.
 #[test]
 fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
     let tools = ["bash", "curl", "bzip2", "mktemp", "cut", "rm", "dirname"];
@@ -97,8 +99,8 @@ fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
 
 #[test]
 fn book_script_keeps_cargo_output_out_of_the_site_directory() {
-    // In this fake Cargo, `cargo build` creates Cargo's output directories, and `cargo run` succeeds only if the book's
-    // site directory, `target/book`, is empty.
+    // This shell script stands in for Cargo. Its `build` command creates Cargo's output directories. Its `run` command
+    // succeeds only if `target/book`, the directory for the book's website, is empty.
     let cargo = r#"#!/bin/sh
         to=${CARGO_TARGET_DIR:-target}
         case $1 in

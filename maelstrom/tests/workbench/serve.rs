@@ -1,4 +1,4 @@
-//! Tests `eddy serve` as a child process.
+//! Tests `eddy serve`, the web server for browsing test results. Each test runs the server as a child process.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -18,7 +18,7 @@ struct Server {
 }
 
 impl Server {
-    /// Starts a server with a shell command, in which `$0` is the path of Eddy.
+    /// Starts a server by running `script` in a shell. In the script, `$0` is the path of the `eddy` executable.
     fn start(eddy: &Eddy, script: &str) -> Server {
         std::fs::create_dir_all(eddy.path("store")).expect("a directory can be made");
         let mut command = Command::new("/bin/sh");
@@ -83,11 +83,12 @@ fn browser_can_filter_runs_and_list_messages() {
     let eddy = Eddy::new();
     let run =
         "test -w echo --bin NODE --node-count 1 --rate 20 --time-limit 1 --seed 4 --label Ann";
+    // Store one run, labeled "Ann". The command must exit with status 0 and print "looks good".
     eddy.run(run).expect(0, &["looks good"]);
     let server = Server::start(&eddy, r#"exec "$0" serve --port 0"#);
     let ready_expression = "document.documentElement.dataset.ready === 'true'";
     page.navigate(&format!("http://{}/", server.host));
-    page.wait_until("the list is there", ready_expression);
+    page.wait_until("the list of runs has loaded", ready_expression);
     for (text, count) in [("ann valid", 1), ("invalid", 0)] {
         page.evaluate(&format!(
             "{{ const filter = document.getElementById('filter'); filter.value = '{text}'; filter.dispatchEvent(new Event('input')); }}"
@@ -100,14 +101,16 @@ fn browser_can_filter_runs_and_list_messages() {
     let run_url = page.evaluate("document.querySelector('#runs a').href");
     let run_url = run_url.as_str().expect("an address");
     page.navigate(&format!("{run_url}messages.html"));
-    page.wait_until("the player is there", ready_expression);
+    page.wait_until("the message viewer has loaded", ready_expression);
     page.wait_until(
-        "the list of messages has room",
+        "the list of messages is tall enough to read",
         "document.getElementById('list')?.clientHeight > 100",
     );
+    // The `/students` page treats each run's label as a student's name. "Annvalid" is the text of two adjacent cells:
+    // the name and the verdict.
     page.navigate(&format!("http://{}/students", server.host));
     page.wait_until(
-        "the table has the student",
+        "the table has a row for Ann",
         "document.querySelector('tbody tr')?.textContent.includes('Annvalid') === true",
     );
     assert_eq!(page.take_errors(), [""; 0]);
@@ -129,5 +132,6 @@ fn sigint_stops_the_server_when_it_runs_as_pid_1() {
     let group = Pid::from_child(&server.child);
     kill_process_group(group, Signal::INT).expect("a signal can be sent");
     let exit_status = || server.child.try_wait().expect("a child can be waited for");
-    assert_eq!(wait_for("the end of eddy", exit_status).code(), Some(130));
+    // By convention, exit code 130 (128 + 2) means that the process was stopped by SIGINT.
+    assert_eq!(wait_for("eddy to exit", exit_status).code(), Some(130));
 }

@@ -1,5 +1,5 @@
-//! Checks that splitting a job into shards gives the same results as running it in one process. A job is a test that
-//! runs many seeds, and a shard is a process that runs a share of those seeds.
+//! Checks that a job gives the same results whether it runs in one process or is split into shards. A *job* is a test
+//! that runs a simulation with many seeds. A *shard* is a process that runs some of those seeds.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -33,8 +33,8 @@ impl Node for Echo {
     }
 }
 
-/// The tests below run this test as a sharded job in child processes. It fails on the seed in the environment variable
-/// `SHARDS_FAIL_AT`.
+/// The job that the tests below run in child processes. If the environment variable `SHARDS_FAIL_AT` is set, the job
+/// fails on that seed.
 #[test]
 fn small_job() {
     let failing_seed = std::env::var("SHARDS_FAIL_AT").ok();
@@ -44,13 +44,18 @@ fn small_job() {
             .nodes(2, |_: &Context| Echo)
             .run(load)
             .assert_valid();
-        assert_ne!(Some(seed.to_string()), failing_seed, "told to fail");
+        assert_ne!(
+            Some(seed.to_string()),
+            failing_seed,
+            "`SHARDS_FAIL_AT` names this seed"
+        );
     });
 }
 
-/// Starts `small_job` in a child process. `shard` selects a shard, such as `1/3`, and `None` runs all seeds.
+/// Starts `small_job` in a child process. If `shard` is given, such as `1/3`, the process runs only that shard.
+/// Otherwise it runs all seeds.
 fn spawn_job(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) -> Child {
-    let mut job = Command::new(std::env::current_exe().expect("a test has a program"));
+    let mut job = Command::new(std::env::current_exe().expect("the test binary has a path"));
     job.args(["--exact", "shards::small_job"])
         .env("EDDY_RESULTS", results)
         .env("EDDY_SHARD", shard.unwrap_or_default())
@@ -63,7 +68,7 @@ fn spawn_job(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) ->
     if let Some(failing_seed) = failing_seed {
         job.env("SHARDS_FAIL_AT", failing_seed);
     }
-    job.spawn().expect("the test's program can be started")
+    job.spawn().expect("the test binary can be started")
 }
 
 /// Runs three shards in parallel processes, and returns the paths of their result files.
@@ -87,10 +92,11 @@ fn merge_results(files: &[PathBuf]) -> Output {
     Command::new(script)
         .args(files)
         .output()
-        .expect("bash and awk are there")
+        .expect("the merge script can be started")
 }
 
-/// Returns the first line of the merge output, without the elapsed time.
+/// Returns the totals from the first line of the merge script's output: the status, the number of runs and the virtual
+/// time. Omits the wall-clock time, which varies.
 fn totals_line(merged: &Output) -> String {
     let text = String::from_utf8_lossy(&merged.stdout);
     let first = text.lines().next().unwrap_or_default();
@@ -132,7 +138,7 @@ fn merge_fails_on_a_failed_or_missing_shard() {
         "{text}"
     );
     let passing_files = files.iter().filter(|file| {
-        let text = fs::read_to_string(file).expect("each part writes its results");
+        let text = fs::read_to_string(file).expect("each shard writes its results");
         text.contains("\"failure\":null")
     });
     let passing_files: Vec<PathBuf> = passing_files.cloned().collect();

@@ -1,5 +1,8 @@
-//! Tests `eddy test --simulate`, which runs programs in virtual time. The tests use the node `simulated/node.py`. The
-//! argument after `--` selects its behavior.
+//! Tests `eddy test --simulate`, which runs node programs in virtual time. Every test runs the program
+//! `simulated/node.py`, and selects the program's behavior with the argument after `--`. With `retry`, the node keeps
+//! resending its values to its peers. With `once`, it sends each value only once.
+//!
+//! The tests check Eddy's exit code: 0 means success, 1 a failed test, 254 a usage error, and 255 an aborted run.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -13,8 +16,8 @@ use serde_json::{Value as Json, json};
 use super::live::Cluster;
 use super::processes::Eddy;
 
-/// Returns the path of the real Python interpreter, or `None` if Python is missing. Tests use this path because the
-/// `python3` on the `PATH` may be a slow wrapper script.
+/// Returns the path of the Python interpreter's binary, or `None` if Python is missing. The tests call the binary
+/// directly, because the `python3` on the `PATH` may be a slow wrapper script.
 pub(crate) fn python_path() -> Option<&'static str> {
     static PATH: OnceLock<Option<String>> = OnceLock::new();
     let find_python = || {
@@ -25,8 +28,8 @@ pub(crate) fn python_path() -> Option<&'static str> {
     PATH.get_or_init(find_python).as_deref()
 }
 
-/// Returns an Eddy test fixture whose directory contains the Python node `./node`, or `None` if programs cannot be
-/// simulated here.
+/// Returns a fixture that runs Eddy in a temporary directory, with the node program installed as `./node`. Returns
+/// `None` if Python is missing or the platform does not support simulation.
 fn python_fixture() -> Option<Eddy> {
     let python = python_path().filter(|_| SupervisedHost::check_available().is_ok());
     let Some(python) = python else {
@@ -44,7 +47,7 @@ fn read_stored_file(eddy: &Eddy, file: &str) -> String {
     fs::read_to_string(eddy.path("store/latest").join(file)).unwrap()
 }
 
-/// Returns the arguments of the last replay command in Eddy's output.
+/// Finds the last replay command in Eddy's output, and returns the arguments that follow `eddy test`.
 fn replay_arguments(output: &str) -> &str {
     let mut lines = output.lines().rev();
     let command = lines.find_map(|line| line.split_once(": eddy test "));
@@ -93,6 +96,7 @@ fn clock_skew_survives_a_restart_and_requires_simulation() {
         .lines()
         .filter_map(|line| line.strip_prefix("wall clock offset ")?.parse().ok())
         .collect();
+    // The node logs its clock offset at each start. The skew was injected between the two starts.
     let skew_ms = offsets[1] - offsets[0];
     let history = read_stored_file(&eddy, "history.edn");
     assert!(history.contains(&format!("\"n0\" {skew_ms}")), "{skew_ms}");
@@ -120,6 +124,7 @@ fn restarted_node_gets_its_topology_before_any_request() {
 #[test]
 fn simulation_hides_the_host_environment_and_removes_temporary_files() {
     let Some(eddy) = python_fixture() else { return };
+    // The node imports this module. Python would normally compile it only in the first run, and then cache it.
     fs::write(eddy.path("cold.py"), "").unwrap();
     let node_log_with = |temp_dir: &str, old_pwd: &str| {
         fs::create_dir(eddy.path(temp_dir)).unwrap();
@@ -296,7 +301,7 @@ fn partition_diagnosis_is_confirmed_by_replay() {
 #[test]
 fn deny_warnings_flag_turns_a_warning_into_a_failure() {
     let Some(eddy) = python_fixture() else { return };
-    // Partitioning a single-node cluster has no effect, which causes a warning.
+    // A partition has no effect on a single-node cluster, and Eddy warns about that.
     let test =
         "test --simulate -w g-set --bin ./node --node-count 1 --time-limit 1 --rate 20 --seed 1 -q";
     eddy.run(&format!("{test} --deny-warnings -- once"))

@@ -1,5 +1,5 @@
-//! Tests the starter node that `eddy new` generates, for each language whose toolchain is installed. The test adds a
-//! handler that forwards lin-kv requests to the `lin-kv` service.
+//! Tests the starter nodes (project templates) that `eddy new` generates. A language is tested only if its toolchain is
+//! installed. The test extends each node with a handler that forwards client requests to the `lin-kv` service.
 
 use std::fs;
 use std::path::Path;
@@ -19,8 +19,8 @@ struct Language {
     build_command: &'static str,
     /// The executable to pass to `--bin`.
     program: &'static str,
-    /// Two strings: existing code that marks the start of the `echo` handler, and the forwarding code to insert before
-    /// it.
+    /// A patch of the form `[anchor, handler]`. The anchor is existing code at the start of the `echo` handler. The
+    /// test inserts the forwarding handler just before the anchor.
     forwarding_patch: [&'static str; 2],
 }
 
@@ -105,7 +105,7 @@ fn assert_succeeds(command: &mut Command) -> String {
 
 /// Runs a workload against the node for one second, and asserts that the run is valid.
 fn assert_passes(language: &Language, directory: &Path, workload: &str) {
-    // Use a high rate, because the run is not valid unless at least one compare-and-set succeeds.
+    // A lin-kv run is valid only if at least one compare-and-set succeeds. A high rate makes that likely.
     let text = assert_succeeds(
         Command::new(env!("CARGO_BIN_EXE_eddy"))
             .args(["test", "-w", workload, "--node-count", "1", "--rate", "200"])
@@ -183,6 +183,7 @@ fn starter_nodes_reply_and_forward_requests() {
                 .current_dir(&directory),
         );
         assert_passes(language, &directory, "echo");
+        // `assert_passes` sets `EDDY_STATE`, which makes the starter node report its state.
         let states = fs::read_to_string(directory.join("store/latest/states.jsonl")).unwrap();
         assert!(states.contains("{\"last\":"), "{name}: {states}");
         assert_passes(language, &directory, "lin-kv");

@@ -1,4 +1,5 @@
-//! Tests the output files of a run, compatibility with runs stored by earlier releases, and cleanup after a run.
+//! Tests `store/`, the directory in which Eddy saves the output files of each run. The tests cover the files' contents,
+//! runs from earlier releases, and the cleanup of old runs and leftover processes.
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
@@ -12,6 +13,7 @@ use crate::processes::{Eddy, EddyProcess, is_running, wait_for};
 
 /// Writes a shell script that runs `prologue` and then executes a correct node.
 fn write_node(eddy: &Eddy, prologue: &str) {
+    // This node misbehaves only if an argument tells it to, and the script passes no arguments.
     let node = crate::processes::misbehaving_node_path();
     let script = format!("#!/bin/sh\n{prologue}\nexec '{}'\n", node.display());
     fs::write(eddy.path("node.sh"), script).unwrap();
@@ -25,12 +27,14 @@ const ECHO_TEST: &str = "test -w echo --bin ./node.sh --node-count 1 --time-limi
 fn states_are_stored_as_deltas_and_exported_in_full() {
     let eddy = Eddy::new();
     let full_state = |end: u64| json!({ "has": Vec::from_iter(0..end) });
+    // The node reports two full states and one delta. Each state after the first adds one element.
     let lines = [
         format!("state {}", full_state(100)),
         format!("state {}", full_state(101)),
         r#"state += {"has":[101]}"#.to_owned(),
     ];
     write_node(&eddy, &format!("echo '{}' >&2", lines.join("\n")));
+    // `expect` checks the exit code, and that the output contains the given strings.
     eddy.run(ECHO_TEST).expect(0, &[]);
 
     let stored = fs::read_to_string(eddy.path("store/latest/states.jsonl")).unwrap();
@@ -105,7 +109,8 @@ fn version_0_1_run_is_readable_and_is_exported_unchanged() {
     }
     assert!(eddy.path("report/messages.html").is_file());
 
-    // Remove the results, as if Eddy had died during the analysis. The history is still complete and can be checked.
+    // Remove the result files, as if Eddy had died while checking the history. The history is still complete and can be
+    // checked again.
     for name in ["results.edn", "results.json"] {
         fs::remove_file(eddy.path(run).join(name)).unwrap();
     }
@@ -166,7 +171,7 @@ fn store_over_1_gb_is_reported_once_but_not_deleted() {
     let eddy = Eddy::new();
     write_node(&eddy, "");
     fs::create_dir_all(eddy.path("store/old/run")).unwrap();
-    // A sparse file takes no space.
+    // `set_len` makes this a sparse file, which takes no disk space.
     let large_file = fs::File::create(eddy.path("store/old/run/history.edn")).unwrap();
     for (bytes, expected_mentions) in [(900_000_000, 0), (1_200_000_000, 1)] {
         large_file.set_len(bytes).unwrap();
@@ -187,9 +192,11 @@ fn store_over_1_gb_is_reported_once_but_not_deleted() {
     assert!(eddy.path("store/old/run/history.edn").is_file());
 }
 
-/// Starts a run whose node spawns a child process in a new session. Then signals Eddy and waits for the child to exit.
-/// `launch_command` is the node's shell command for starting the child. It must run the command in the shell variable
-/// `$detach` in the background.
+/// Starts a run whose node spawns a detached child process (one that calls `setsid`). Sends `signal` to Eddy, and
+/// asserts that the child exits.
+///
+/// `launch_command` is the shell code with which the node starts the child. It must run `$detach` in the background.
+/// That shell variable holds the child's command line.
 fn assert_detached_child_exits(launch_command: &str, signal: &str) {
     // Use Perl to call `setsid`, because macOS has Perl but no `setsid` program.
     if find_program(&["perl"]).is_none() {

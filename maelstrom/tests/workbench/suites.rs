@@ -1,5 +1,8 @@
-//! Tests `eddy suite`, mostly against a stand-in for Maelstrom. A suite is a named test with targets for its metrics. A
-//! target is either a limit, which the challenge sets, or a goal, which we set for our own solutions.
+//! Tests `eddy suite`, mostly with a script that stands in for Maelstrom. A *suite* is a named test with targets for
+//! its metrics. There are two kinds of target. A *limit* comes from the challenge. A *goal* is a target that we set for
+//! our own solutions.
+//!
+//! Eddy exits with 254 for bad arguments, and with 255 for an aborted run.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -8,7 +11,8 @@ use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
-/// A stand-in for Maelstrom that writes results and a history, and exits with 0.
+/// A script that stands in for Maelstrom. It saves its arguments, writes fixed results and a fixed history, and exits
+/// with code 0.
 const FAKE_MAELSTROM: &str = r#"#!/bin/sh
 set -e
 echo "$@" > arguments
@@ -29,6 +33,7 @@ fn write_script(directory: &Path, name: &str, text: &str) {
         .expect("a script can be made executable");
 }
 
+/// Runs `eddy` in `directory`. Returns the exit code, and the standard output followed by the standard error.
 fn run_eddy(directory: &Path, arguments: &str) -> (Option<i32>, String) {
     let output: Output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(arguments.split_whitespace())
@@ -101,7 +106,8 @@ fn suite_passes_options_to_maelstrom_and_reports_its_results() {
 #[test]
 fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
     let dir = create_test_directory();
-    // The fake run is reported as valid, but its transaction reads the value 0, which was never written.
+    // The fake Maelstrom reports a valid run. But the transaction in its history reads the value 0, which was never
+    // written, so the history proves a bug.
     let fake_maelstrom = FAKE_MAELSTROM
         .replace("echo/run", "txn-rw-register/run")
         .replace(r#":echo, :value "a""#, ":txn, :value [[:r 1 nil]]")
@@ -206,12 +212,14 @@ fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
         "maelstrom",
         &FAKE_MAELSTROM.replace(":ok-fraction 1.0", ":ok-fraction 0.5"),
     );
+    // The built-in suite misses its goal. That is not a failure here, because the goal is enforced only in simulation.
     let (code, text) = run_eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(0), "{text}");
     assert!(
         text.contains("ok-fraction is 0.5 (1)") && text.contains("counts only in simulation"),
         "{text}"
     );
+    // In a user's own suite, a missed goal is a failure.
     let suites = "[[suite]]\nname = 'mine'\nbin = 'echo'\noptions = '-w echo'\nours = { ok = 1.0 }";
     fs::write(dir.path().join("mine.toml"), suites).unwrap();
     let (code, text) = run_eddy(dir.path(), "suite --file mine.toml --bench maelstrom");
@@ -220,7 +228,8 @@ fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
         text.contains("0.5, below our goal of 1") && text.contains("NOT MET"),
         "{text}"
     );
-    // Challenge 1 has no limit, and our goal does not apply to other programs.
+    // Challenge 1 (echo) has no limit. Our goal does not apply either, because `--bin` selects a program other than our
+    // solution.
     let (code, text) = run_eddy(dir.path(), "suite 1 --bench maelstrom --bin ./echo");
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("goals do not apply"), "{text}");
@@ -291,6 +300,7 @@ fn installer_rejects_an_archive_with_the_wrong_checksum() {
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success());
     let has_curl = Command::new("curl").arg("--version").output().is_ok();
+    // If the download succeeds, the error message shows the expected checksum, which begins with these digits.
     let expected = if has_curl {
         "301ec71d6b12af0d"
     } else {

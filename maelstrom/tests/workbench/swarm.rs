@@ -18,8 +18,8 @@ for line in sys.stdin:
         print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// A node that sends wrong echo replies. With the argument `stalls`, the node first suspends its parent process, Eddy,
-/// for half a second.
+/// A node that sends wrong echo replies. If it gets the argument `stalls`, it also suspends Eddy (its parent process)
+/// for half a second during `init`.
 const WRONG_ECHO_NODE: &str = r#"
 import json, os, signal, sys, time
 for line in sys.stdin:
@@ -34,7 +34,8 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// Returns a test directory that contains `raft.py`. That script's argument selects a flaw.
+/// Returns a test directory that contains `raft.py`, a deliberately buggy Raft node. The script's argument selects the
+/// bug.
 fn directory_with_raft_node() -> TempDir {
     let dir = create_test_directory();
     let raft = concat!(
@@ -81,7 +82,7 @@ fn suggested_swarm_injects_only_the_required_faults() {
     let output = run_eddy(&dir, "test 1 --bin maelstrom-echo --seeds 1", 0);
     assert!(output.contains("eddy test 1 --swarm --bin"), "{output}");
 
-    // This node never retries, which is enough for challenge 3b but not for 3c.
+    // `maelstrom-broadcast` never retries a message. It passes challenge 3b, but fails 3c, which adds partitions.
     let run_swarm = |challenge: &str, code| -> Json {
         let options = "--swarm --seeds 6 --node-count 3 --rate 20 --time-limit 4 --json";
         let command = format!("test {challenge} --bin maelstrom-broadcast {options}");
@@ -89,6 +90,7 @@ fn suggested_swarm_injects_only_the_required_faults() {
     };
     let passing_result = run_swarm("3b", 0);
     assert_eq!(passing_result["runs"], 6);
+    // A strategy is a way of searching for bugs. `preempted` counts the strategy's runs that used `--preempt`.
     assert_eq!(passing_result["strategies"][0]["faults"][0], "delay");
     assert_eq!(passing_result["strategies"][1]["preempted"], 2);
     assert_eq!(run_swarm("3c", 1)["failure"]["anomalies"][0], "lost");
@@ -111,7 +113,8 @@ fn unresponsive_program_fails_the_swarm() {
     );
 }
 
-/// Returns the result of a real-time swarm on [`WRONG_ECHO_NODE`].
+/// Tests [`WRONG_ECHO_NODE`] with a swarm, and returns the JSON result. `--bench eddy` makes Eddy run the node in real
+/// time instead of simulating it. `argument` is passed to the node.
 fn run_real_time_swarm(dir: &TempDir, argument: &str) -> Json {
     fs::write(dir.path().join("echo.py"), WRONG_ECHO_NODE).unwrap();
     let options = "--swarm --bench eddy --seeds 2 --rate 20 --json";

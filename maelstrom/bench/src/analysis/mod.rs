@@ -1,5 +1,5 @@
-//! Analyzes a recorded run: explains anomalies, measures traffic, draws pictures and prepares data for replaying the
-//! run in a browser.
+//! Analyzes a finished test run. The submodules explain anomalies, measure message traffic, draw diagrams, and prepare
+//! the data that a browser needs to replay the run.
 
 pub mod drawing;
 pub mod explanation;

@@ -1,4 +1,5 @@
-//! The cluster under test: its nodes, network, services and faults, and the formats in which they are recorded.
+//! The cluster under test: its nodes, network, services and faults. Module `trace` defines the formats in which the
+//! cluster's activity is recorded.
 
 pub mod generator;
 pub mod host;

@@ -1,4 +1,4 @@
-//! Extracts the metrics of an Eddy or Maelstrom run from its results and its history.
+//! Extracts the metrics from the results and the history of a run. The run may come from Eddy or from Maelstrom.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,10 +16,13 @@ use crate::store::{stable_latency, value_at};
 pub enum Metric {
     /// The fraction of operations that succeeded.
     Ok,
-    /// Messages between servers per operation.
+    /// The number of server-to-server messages per operation.
     MsgsPerOp,
-    /// The median latency, in ms. If the workload reports stable latencies (the time until a value appears in all later
-    /// reads), this and the next three metrics use those. Otherwise they use the latencies of successful requests.
+    /// The median latency, in ms.
+    ///
+    /// Some workloads report *stable latency*: the time until a value appears in all later reads. For those workloads,
+    /// `Median`, `P95`, `P99` and `Max` measure stable latency. For the other workloads, they measure the latency of
+    /// successful requests.
     Median,
     /// The 95th percentile of the latencies, in ms.
     P95,
@@ -27,15 +30,16 @@ pub enum Metric {
     P99,
     /// The maximum latency, in ms.
     Max,
-    /// The worst real-time lag in the Kafka workload, in ms: how far a poll was behind the end of its log.
+    /// The worst real-time lag in the Kafka workload, in ms. A poll's lag is how long its client had been behind the
+    /// end of the log.
     Lag,
-    /// A workload-specific metric, such as `failover-median-ms`. The string is its key in the `:workload` section of
-    /// the results. Its targets are upper bounds.
+    /// A workload-specific metric, such as `failover-median-ms`. The string is the metric's key in the `:workload`
+    /// section of the results. A target for such a metric is always an upper bound.
     Workload(String),
 }
 
 impl Metric {
-    /// The metrics that any workload may have, in the order in which tables list them.
+    /// All variants except `Workload`, in the order in which tables list them.
     pub const COMMON: [Metric; 7] = [
         Metric::Ok,
         Metric::MsgsPerOp,
@@ -81,7 +85,8 @@ impl Metric {
 impl TryFrom<String> for Metric {
     type Error = String;
 
-    /// Parses a metric name from a test suite's targets. Any name with a hyphen is a workload-specific metric.
+    /// Parses a metric name as it is written in a test suite's targets. A name that contains a hyphen is parsed as a
+    /// workload-specific metric.
     fn try_from(name: String) -> Result<Metric, String> {
         Ok(match &*name {
             "ok" => Metric::Ok,
@@ -100,20 +105,22 @@ impl TryFrom<String> for Metric {
 /// The metrics of one run.
 #[derive(Clone, Debug)]
 pub struct Metrics {
-    /// The verdict.
+    /// The checker's verdict on the run.
     pub verdict: Verdict,
-    /// The time from the start of the history to its last entry; zero if it is not known.
+    /// The time from the start of the history to its last entry, or zero if that time is unknown.
     pub length: Duration,
     /// The number of operations that clients invoked.
     pub operations: usize,
     /// The value of each metric that applies to the workload.
     pub values: BTreeMap<Metric, f64>,
-    /// The workload-specific metrics that this run could not measure, such as the failover time if no leader failed.
+    /// The workload-specific metrics that this run could not measure. For example, there is no failover time if no
+    /// leader failed.
     pub unmeasured: BTreeSet<Metric>,
 }
 
 impl Metrics {
-    /// Reads the metrics from a results map with Maelstrom's keys, and from the corresponding history.
+    /// Reads the metrics from a run's results and history. `results` is a map in the format of Maelstrom's
+    /// `results.edn`.
     pub fn read(results: &Value, history: &History) -> Metrics {
         let mut values = BTreeMap::new();
         let number_at = |path: &str| value_at(results, path).and_then(Value::as_number);
@@ -124,8 +131,8 @@ impl Metrics {
         set_metric(Metric::MsgsPerOp, number_at("net servers msgs-per-op"));
         let lag_secs = number_at("workload worst-realtime-lag lag");
         set_metric(Metric::Lag, lag_secs.map(|secs| secs * 1000.0));
-        // A run in which no value became stable has no stable latency. Do not fall back to request latencies in that
-        // case, because the run would look better than it was.
+        // If the workload reports stable latency but no value became stable, leave the latency metrics unset. Falling
+        // back to request latencies would make the run look better than it was.
         let reports_stable_latency = ["workload stable-count", "workload stable-latencies"]
             .iter()
             .any(|path| value_at(results, path).is_some());
@@ -144,6 +151,7 @@ impl Metrics {
         let mut unmeasured = BTreeSet::new();
         let workload_results = results.get("workload").and_then(Value::as_map);
         for (key, value) in workload_results.into_iter().flatten() {
+            // Only keys that contain a hyphen can be workload-specific metrics; see `Metric::try_from`.
             let name = key.as_keyword().filter(|name| name.contains('-'));
             let Some(metric) = name.map(|name| Metric::Workload(name.to_owned())) else {
                 continue;

@@ -1,3 +1,4 @@
-//! Searches for failures across many runs, with seeded runs, swarm testing, shrinking and exhaustive search.
+//! Searches for failures across many runs. The techniques are seeded simulation, swarm testing (runs with random
+//! configurations), shrinking (minimizing a failing run) and exhaustive search.
 
 pub mod simulation;

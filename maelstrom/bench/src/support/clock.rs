@@ -1,8 +1,10 @@
-//! A clock that runs faster or slower than a base clock.
+//! A clock that runs faster or slower than another clock, the *base clock*. A *base time* is a time on the base clock,
+//! and a *reading* is a time on this clock.
 
 use std::time::Duration;
 
-/// The margin added to converted times, so that rounding never causes a wake-up just before the deadline.
+/// The margin that is added when a reading is converted to a base time. It ensures that a rounding error never makes a
+/// timer fire just before its deadline.
 const ROUNDING_MARGIN: Duration = Duration::from_micros(1);
 
 /// A clock whose speed can change while it runs. Initially it equals the base clock.
@@ -42,8 +44,8 @@ impl Clock {
         self.reading_at_change + scale_duration(elapsed, self.speed)
     }
 
-    /// Returns the base time at which this clock reads `reading`. If the clock is stopped before that reading, the
-    /// result is far in the future.
+    /// Returns the base time at which this clock reads `reading`. If the clock has stopped (speed 0) and will never
+    /// reach `reading`, the result is far in the future.
     pub(crate) fn base_time_at(&self, reading: Duration) -> Duration {
         match reading.checked_sub(self.reading_at_change) {
             Some(remaining) if self.speed == 1.0 => self.base_time_at_change + remaining,
@@ -52,8 +54,8 @@ impl Clock {
                     + scale_duration(remaining, 1.0 / self.speed)
                     + ROUNDING_MARGIN
             }
-            // The reading is from before the last speed change. Any past time will do, because a timer set for that
-            // reading is already due.
+            // The clock had already passed `reading` at the last speed change, so a timer for that reading is already
+            // due. The result therefore does not have to be exact, as long as it is in the past.
             None if self.speed == 1.0 => self
                 .base_time_at_change
                 .saturating_sub(self.reading_at_change - reading),
@@ -62,7 +64,8 @@ impl Clock {
     }
 }
 
-/// Multiplies a duration. The result is exact for a factor of 1.
+/// Multiplies a duration by `factor`. The result is exact for a factor of 1. On overflow, returns a huge duration that
+/// still leaves room for additions.
 fn scale_duration(duration: Duration, factor: f64) -> Duration {
     match factor {
         1.0 => duration,

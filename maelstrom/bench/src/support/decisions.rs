@@ -1,9 +1,10 @@
-//! Selects the decisions that a partial replay keeps. A decision is an event of a run, such as an operation or a fault,
-//! which the shrinker can omit in its search for a smaller failing run.
+//! Selects which *decisions* of a run are kept when the run is replayed. A decision is an event that a replay can omit,
+//! such as a client operation or a fault. The shrinker tries omitting decisions in order to find a smaller run that
+//! still fails.
 
 use std::collections::BTreeSet;
 
-/// The subset of decisions that a replay keeps. Decisions are indexed in order, starting at 0.
+/// The subset of decisions that a replay keeps. Decisions are numbered from 0, in the order in which they occur.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Kept {
     /// All decisions.
@@ -26,10 +27,11 @@ impl Kept {
 /// The number of decisions in a run, by kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DecisionCounts {
-    /// Client operations, excluding final ones such as the final reads.
+    /// The number of client operations. The operations of the workload's final phase, such as final reads, do not
+    /// count.
     pub operations: u64,
-    /// Injected faults.
+    /// The number of injected faults.
     pub faults: u64,
-    /// Messages affected by a network fault. A message counts once for each fault that affects it.
+    /// The number of times that a network fault affected a message. The same message can count more than once.
     pub messages: u64,
 }

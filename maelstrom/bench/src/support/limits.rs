@@ -1,41 +1,42 @@
-//! Size and count limits for node output, options and files. A test checks that `docs/eddy.md` lists the same values.
+//! Limits on node output, command-line options and files. A test checks that `docs/eddy.md` lists the same values.
 //!
-//! Each limit is far above what the official challenges need, and low enough that Eddy needs at most 2 GB of address
-//! space at the limit.
+//! Each limit is far above what the Fly.io challenges need. It is also low enough that Eddy needs at most 2 GB of
+//! address space, even if a run reaches the limit.
 
 use std::fmt;
 use std::io::{self, BufRead, Read};
 
 const MIB: u64 = 1 << 20;
 
-/// The maximum length of a line on a node's stdout. A reply of this size holds four million values, and takes about 15
-/// times as much memory once parsed.
+/// The maximum length of a line on a node's stdout. A reply of this size holds four million values. Once parsed, the
+/// reply takes about 15 times its size in memory.
 pub const LINE_BYTES: Limit = Limit::Bytes(32 * MIB);
 
 /// The maximum length of a line on a node's stderr. A longer line is split.
 pub const STDERR_LINE_BYTES: Limit = Limit::Bytes(MIB);
 
-/// The maximum size of a node's log. This is more than anyone would read, but too little to fill a disk.
+/// The maximum size of a node's log. This is more than anyone would read, yet small enough not to fill a disk.
 pub const NODE_LOG_BYTES: Limit = Limit::Bytes(32 * MIB);
 
 /// The maximum amount of data buffered in each of three places: the network, the nodes' stdin queues, and the nodes'
 /// unfinished output lines.
 pub const BACKLOG_BYTES: Limit = Limit::Bytes(256 * MIB);
 
-/// The maximum number of messages in `messages.jsonl`. The busiest official challenge sends a tenth as many. Rendering
-/// a run's report takes about 300 bytes of memory per message.
+/// The maximum number of messages in `messages.jsonl`. The busiest Fly.io challenge sends a tenth as many. Rendering a
+/// run's report takes about 300 bytes of memory per message.
 pub const RECORDED_MESSAGES: Limit = Limit::Count(2_000_000);
 
 /// The maximum total size of the message bodies in `messages.jsonl`.
 pub const RECORDED_MESSAGE_BYTES: Limit = Limit::Bytes(128 * MIB);
 
-/// The maximum number of states in `states.jsonl`.
+/// The maximum number of states in `states.jsonl`, which records the states that nodes report about themselves.
 pub const RECORDED_STATES: Limit = Limit::Count(500_000);
 
 /// The maximum total size of the states in `states.jsonl`.
 pub const RECORDED_STATE_BYTES: Limit = Limit::Bytes(64 * MIB);
 
-/// The maximum number of lines in `logs.jsonl`. Maelstrom's Go library logs two lines per message.
+/// The maximum number of lines in `logs.jsonl`, which records the nodes' stderr. For scale, a node that uses
+/// Maelstrom's Go library logs two lines per message.
 pub const RECORDED_LOG_LINES: Limit = Limit::Count(500_000);
 
 /// The maximum total size of the lines in `logs.jsonl`.
@@ -44,50 +45,51 @@ pub const RECORDED_LOG_BYTES: Limit = Limit::Bytes(64 * MIB);
 /// The maximum number of characters per line in `logs.jsonl`.
 pub const RECORDED_LOG_LINE_CHARS: Limit = Limit::Count(1_000);
 
-/// The maximum size of `eddy.log`, excluding the final results. A run can reach this limit only if it logs messages or
-/// operations.
+/// The maximum size of `eddy.log`, not counting the final results. The log grows this large only if it lists individual
+/// messages or operations, for example with `--log-net-send`.
 pub const RUN_LOG_BYTES: Limit = Limit::Bytes(256 * MIB);
 
-/// The maximum size of `test.json`, `results.json`, `results.edn` and `failure.txt` when a stored run is read.
+/// The maximum size of each of these files when Eddy reads a stored run: `test.json`, `results.json`, `results.edn` and
+/// `failure.txt`.
 pub const STORED_FILE_BYTES: Limit = Limit::Bytes(64 * MIB);
 
 /// The maximum node count on the command line. Memory use is quadratic in the node count, because every node receives
-/// the names of all nodes, and the `total` topology repeats that list for each node.
+/// the names of all nodes. The fully connected topology (`total`) also lists all peers of every node.
 pub const NODES: Limit = Limit::Count(2_000);
 
 /// The maximum number of client threads on the command line, across all nodes.
 pub const CLIENTS: Limit = Limit::Count(100_000);
 
-/// The maximum value of an option that takes a number of seconds or a number of runs. A longer duration would overflow
-/// when converted to microseconds.
+/// The maximum value of an option that takes a number of seconds or a number of runs. A larger number of seconds could
+/// overflow when converted to microseconds.
 pub const SECONDS_OR_RUNS: Limit = Limit::Count(1_000_000_000_000);
 
 /// The maximum latency or delay, in milliseconds. This is more than eleven days.
 pub const MILLISECONDS: Limit = Limit::Count(1_000_000_000);
 
-/// The maximum value of `--key-count`. Memory for every active key is allocated up front.
+/// The maximum value of `--key-count`, the number of keys in use at a time. Their memory is allocated up front.
 pub const KEYS: Limit = Limit::Count(1_000_000);
 
-/// The maximum value of `--max-writes-per-key`. No run has that many writes, so with this value, a key is never retired
-/// in favor of a new one.
+/// The maximum value of `--max-writes-per-key`, the number of writes after which a workload replaces a key with a new
+/// key. No run has this many writes, so the maximum value means that keys are never replaced.
 pub const WRITES_PER_KEY: Limit = Limit::Count(1_000_000_000);
 
-/// The maximum value of `--max-txn-length` (micro-operations per transaction) and of `--max-lines` (line items per
-/// order).
+/// The maximum number of steps in one operation. A step is a micro-operation of a transaction (`--max-txn-length`) or a
+/// line item of an order (`--max-lines`).
 pub const STEPS: Limit = Limit::Count(10_000);
 
-/// The maximum value of `--products`, the number of products that clients can order. The final phase queries every
-/// product on every node.
+/// The maximum value of `--products`, the number of products that clients can order. At the end of a run, clients query
+/// every product on every node.
 pub const PRODUCTS: Limit = Limit::Count(10_000);
 
-/// The maximum number of job slots per node in `--capacities`.
+/// The maximum value in `--capacities`, which sets how many jobs each node can run at once.
 pub const SLOTS: Limit = Limit::Count(10_000);
 
-/// The maximum number of job arrivals per second. Jobs arrive whether or not a client is free, and are queued in
+/// The maximum number of new jobs per second. Jobs are generated even while all clients are busy, and then wait in
 /// memory.
 pub const JOBS_PER_SECOND: Limit = Limit::Count(100_000);
 
-/// An upper limit. It is formatted as in the manual: `32 MiB`, `2,000`.
+/// An upper limit. It is displayed in the format that `docs/eddy.md` uses, such as `32 MiB` or `2,000`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
     /// A size in bytes. It must be a multiple of 1 MiB.
@@ -120,8 +122,8 @@ impl fmt::Display for Limit {
     }
 }
 
-/// The remaining capacity of a recording file such as `messages.jsonl`. The writer stops when the quota is exhausted. A
-/// reader charges the same quota, and so can detect that the file was truncated.
+/// The remaining capacity of a file that records a run, such as `messages.jsonl`. The writer stops when the quota is
+/// exhausted. A reader can detect this truncation by counting the file's entries against the same quota.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Quota {
     entries: u64,
@@ -147,7 +149,7 @@ impl Quota {
         self.entries == 0 || self.bytes == 0
     }
 
-    /// Charges one entry of size `bytes` to the quota. Returns `false` if the quota was already exhausted.
+    /// Subtracts one entry of size `bytes` from the quota. Returns `false` if the quota was already exhausted.
     pub fn try_charge(&mut self, bytes: usize) -> bool {
         if self.is_exhausted() {
             return false;
@@ -158,14 +160,16 @@ impl Quota {
     }
 }
 
-/// Replaces `line` with the next line of a recording file, including its line break. Returns `false` at the end of the
-/// file. Invalid UTF-8, such as a character truncated by a full disk, becomes the replacement character.
+/// Reads the next line of a file such as `messages.jsonl` into `line`, overwriting the old content. The line break is
+/// included. Returns `false` at the end of the file.
+///
+/// Invalid UTF-8 becomes U+FFFD. For example, a full disk can cut off the file in the middle of a character.
 ///
 /// # Errors
 ///
 /// Returns an error if the file cannot be read, or if the line is longer than Eddy could have written.
 pub(crate) fn read_record_line(reader: &mut impl BufRead, line: &mut String) -> io::Result<bool> {
-    // A recorded line contains a timestamp and names in addition to the node's output.
+    // Allow for the timestamp and node names that a recorded line contains in addition to the node's output.
     let line_limit = Limit::Bytes(2 * LINE_BYTES.get());
     let mut bytes = std::mem::take(line).into_bytes();
     bytes.clear();

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-/// The minimum similarity of a suggested name, from 0 to 1.
+/// A name is suggested only if its similarity (from 0 to 1) to the misspelled name exceeds this value.
 const MIN_SIMILARITY: f64 = 0.85;
 
 /// The maximum number of suggestions.
@@ -24,14 +24,15 @@ pub fn similar<'a>(name: &str, known_names: impl IntoIterator<Item = &'a str>) -
     names.into_iter().map(|(_, name)| name).collect()
 }
 
-/// Returns the name that is most similar to `name`, with no minimum similarity.
+/// Returns the name that is most similar to `name`, even if the similarity is low.
 pub fn nearest<'a>(name: &str, known_names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let similarity = |candidate: &str| strsim::jaro_winkler(name, candidate);
     let known_names = known_names.into_iter();
     known_names.max_by(|a, b| similarity(a).total_cmp(&similarity(b)))
 }
 
-/// Returns the error message for an unknown name, with suggestions and the list of known names:
+/// Returns the error message for an unknown name. The message suggests similar names and lists all known names. For
+/// example, if `kind` is `fault` and `name` is `kil`, the message might be
 /// `there is no fault kil; did you mean kill? There are partition, kill`.
 pub fn unknown(kind: &str, name: &str, known_names: &[&str]) -> String {
     let name_list = known_names.join(", ");

@@ -1,4 +1,5 @@
-//! The panic hook for simulations. It silences expected panics, and records panics even if a node catches them.
+//! The panic hook for simulations. It suppresses the output of expected panics. It also records a panic even if a
+//! simulated node catches it.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -6,6 +7,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
 
 thread_local! {
+    /// Whether panic messages on this thread are suppressed.
     static IS_QUIET: Cell<bool> = const { Cell::new(false) };
     /// The message and location of the first panic on this thread during the current call to [`capture_first_panic`].
     static FIRST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
@@ -16,7 +18,7 @@ fn install_hook() {
     HOOK.call_once(|| {
         let previous_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
-            // Use `try_with`, because the thread-local may already be destroyed if the thread panics while it exits.
+            // Use `try_with`, because a thread can panic while it exits, after its thread-locals have been destroyed.
             let _ = FIRST_PANIC.try_with(|first_panic| {
                 first_panic
                     .borrow_mut()
@@ -38,8 +40,8 @@ pub(crate) fn catch_panic_quietly(function: impl FnOnce()) -> Result<(), Box<dyn
     result
 }
 
-/// Calls a function. Returns its result, and the first panic that was raised and caught inside it, if any. The panic is
-/// formatted like `panicked at src/a.rs:1:2: message`.
+/// Calls `function` and returns its result. If `function` caught any panics internally, also returns a description of
+/// the first one, such as `panicked at src/a.rs:1:2: message`.
 pub(crate) fn capture_first_panic<T>(function: impl FnOnce() -> T) -> (T, Option<String>) {
     install_hook();
     FIRST_PANIC.take();

@@ -1,4 +1,5 @@
-//! Progress indicators for long tasks, in a uniform format. They are drawn on stderr, and only if stderr is a terminal.
+//! Progress indicators for long tasks, all in the same style. They are drawn on stderr, and are hidden if stderr is not
+//! a terminal.
 
 use std::time::Duration;
 
@@ -7,13 +8,14 @@ use indicatif::{ProgressBar, ProgressStyle};
 /// The interval at which an indicator is redrawn.
 const TICK_INTERVAL: Duration = Duration::from_millis(120);
 
-/// Returns a progress bar that counts to `total` in a unit such as `runs`. The bar is erased when dropped.
+/// Returns a progress bar that counts up to `total`. `unit` names what is counted, such as `runs`. The bar is erased
+/// when dropped.
 pub fn bar(total: u64, unit: &str, is_hidden: bool) -> ProgressBar {
     let template = format!("{{bar:32}} {{pos}}/{{len}} {unit}");
     start_indicator(ProgressBar::new(total), &template, is_hidden)
 }
 
-/// Returns a spinner with a count in the given unit. The spinner is erased when dropped.
+/// Returns a spinner that shows a count, followed by `unit`. The spinner is erased when dropped.
 pub fn counter(unit: &str, is_hidden: bool) -> ProgressBar {
     let template = format!("{{spinner}} {{pos}} {unit}");
     start_indicator(ProgressBar::new_spinner(), &template, is_hidden)

@@ -1,7 +1,8 @@
 //! The seed of a run, and the random streams derived from it.
 //!
-//! A run has one [`Seed`]. Each component that needs randomness has its own named stream. Sampling an extra value in
-//! one component, such as a latency, therefore does not affect any other component.
+//! A run has one [`Seed`]. Each component that needs randomness has its own *stream* (random number generator), which
+//! is derived from the seed and the component's name. Sampling an extra value in one component therefore does not
+//! change the values that other components get.
 
 use std::fmt;
 
@@ -20,12 +21,12 @@ impl Seed {
         Seed(u64::from(rand::make_rng::<ChaCha8Rng>().next_u32()))
     }
 
-    /// Returns the random stream of the component called `name`. Equal names give equal streams.
+    /// Returns the random stream for the component called `name`. The same seed and name always give the same stream.
     pub fn stream(self, name: &str) -> ChaCha8Rng {
         ChaCha8Rng::seed_from_u64(self.derive(name).0)
     }
 
-    /// Returns the seed of the component called `name`.
+    /// Derives a separate seed for the component called `name`.
     pub fn derive(self, name: &str) -> Seed {
         Seed(stable_hash_with(self.0, name.as_bytes()))
     }

@@ -3,7 +3,7 @@
 use std::fs::OpenOptions;
 use std::io::Write;
 
-/// The environment variable with the path of the file in which `make test` collects skipped tests.
+/// `make test` collects the skipped tests in a file, and sets this environment variable to the file's path.
 const SKIPS_FILE_VAR: &str = "GLOMERS_SKIPS_FILE";
 
 /// Reports that the calling test is skipped. `reason` should name the missing tool and explain how to install it.
@@ -12,11 +12,11 @@ const SKIPS_FILE_VAR: &str = "GLOMERS_SKIPS_FILE";
 ///
 /// # Panics
 ///
-/// Panics if the file of skipped tests cannot be written, because the skip would otherwise go unnoticed.
+/// Panics if the skip cannot be recorded in the file that `make test` reads. The skip would otherwise go unnoticed.
 pub fn skipped(reason: &str) {
     let thread = std::thread::current();
     let report = format!("{}: {reason}", thread.name().unwrap_or("a test"));
-    // Write to stderr directly, because the test harness captures `eprintln`.
+    // Write to stderr directly, because `cargo test` captures the output of `eprintln!`.
     crate::stderr::eprint_line(format_args!("skipped {report}"));
     if let Some(path) = std::env::var_os(SKIPS_FILE_VAR) {
         OpenOptions::new()

@@ -1,5 +1,5 @@
-//! Prints to stderr without panicking if the stream has been closed, for example by `head`. `eprintln!` would panic in
-//! that case, and the run's verdict would be lost.
+//! Prints to stderr without ever panicking. `eprintln!` panics if stderr has been closed, as happens when it is piped
+//! into `head`. Such a panic would abort a test run before it reports its verdict.
 
 use std::fmt;
 use std::io::Write;

@@ -1,4 +1,4 @@
-//! A minimal SVG writer for run diagrams. It supports elements, attributes, and escaped text.
+//! A minimal SVG writer for the diagrams of a run. It supports elements, attributes, and escaped text.
 
 use std::fmt::{self, Display, Write};
 
@@ -10,7 +10,8 @@ pub struct Svg {
 }
 
 impl Svg {
-    /// Creates a document with the given size in pixels, root attributes, and style sheet.
+    /// Creates a document. `width` and `height` are in pixels. `attributes` are added to the `<svg>` element, and
+    /// `style` is the CSS style sheet.
     pub fn new(width: f64, height: f64, attributes: &[(&str, String)], style: &str) -> Svg {
         let (width, height) = (px(width), px(height));
         let mut svg = Svg { out: String::new() };
@@ -30,7 +31,8 @@ impl Svg {
         svg
     }
 
-    /// Opens an element. The caller must close it with one of the methods that set its content.
+    /// Opens an element. The caller adds attributes by calling `with`, and must then close the element by calling
+    /// `empty`, `close_with_text` or `close_with_children`.
     pub fn element(&mut self, name: &'static str) -> Element<'_> {
         self.out.push('<');
         self.out.push_str(name);
@@ -72,7 +74,7 @@ impl Svg {
             .empty();
     }
 
-    /// Adds an arrow. The class of its tip is `class` with the suffix `-tip`.
+    /// Adds an arrow. The line has the CSS class `class`, and the tip has the class `{class}-tip`.
     pub fn arrow(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
         let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
         let (ux, uy) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
@@ -92,7 +94,7 @@ impl Svg {
             .empty();
     }
 
-    /// Adds text at a point. The class determines how the text is anchored.
+    /// Adds text at `position`. The CSS class determines how the text is aligned to that position.
     pub fn text(&mut self, class: &str, position: (f64, f64), text: &str) {
         self.element("text")
             .with("class", class)
@@ -101,7 +103,7 @@ impl Svg {
             .close_with_text(text);
     }
 
-    /// Adds a tooltip to the surrounding element.
+    /// Adds a tooltip to the parent element.
     pub fn add_tooltip(&mut self, text: &str) {
         self.element("title").close_with_text(text);
     }
@@ -133,12 +135,12 @@ impl Element<'_> {
         self
     }
 
-    /// Closes the element without content.
+    /// Closes the element as an empty element, with `/>`.
     pub fn empty(self) {
         self.svg.out.push_str("/>\n");
     }
 
-    /// Closes the element with text as its content.
+    /// Writes `text` as the element's content, and closes the element.
     pub fn close_with_text(self, text: &str) {
         let name = self.name;
         self.svg.out.push('>');
@@ -146,7 +148,7 @@ impl Element<'_> {
         writeln!(self.svg.out, "</{name}>").expect(INFALLIBLE);
     }
 
-    /// Closes the element with the child elements that `draw` adds.
+    /// Calls `draw` to add child elements, and closes the element.
     pub fn close_with_children(self, draw: impl FnOnce(&mut Svg)) {
         let name = self.name;
         self.svg.out.push('>');
@@ -161,7 +163,7 @@ pub fn px(length: f64) -> f64 {
     (length * 10.0).round() / 10.0 + 0.0
 }
 
-/// A writer that escapes markup characters, and replaces characters that XML does not allow.
+/// A writer that escapes markup characters. Characters that XML does not allow become U+FFFD.
 struct EscapingWriter<'a>(&'a mut String);
 
 impl Write for EscapingWriter<'_> {

@@ -1,8 +1,8 @@
-//! Prints to standard output, and escapes all text that Eddy prints.
+//! Prints to standard output, and escapes control characters in everything that Eddy prints.
 //!
-//! Replies, logs and files can contain control characters that move the cursor, set the window title or write to the
-//! clipboard. All output of this module and of [`eprint_line`](crate::stderr::eprint_line) is [`escaped`], so callers
-//! can safely print untrusted text.
+//! Node replies, logs and files can contain control characters that move the cursor, set the window title or write to
+//! the clipboard. All output of this module and of [`eprint_line`](crate::stderr::eprint_line) is [`escaped`], so
+//! callers can safely print untrusted text.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -61,7 +61,8 @@ pub fn print_lines(lines: impl IntoIterator<Item = impl AsRef<str>>) {
     record_write_result(write_result.and_then(|()| out.flush()));
 }
 
-/// Prints a line, in bold and in color if standard output is a terminal and `NO_COLOR` is not set.
+/// Prints a line in bold and in the given color. Prints plain text instead if standard output is not a terminal, or if
+/// `NO_COLOR` is set.
 pub fn print_in(color: Color, text: &str) {
     if !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some() {
         return print(text);
@@ -70,8 +71,8 @@ pub fn print_in(color: Color, text: &str) {
     record_write_result(writeln!(io::stdout(), "\u{1b}[1;{code}m{text}\u{1b}[0m"));
 }
 
-/// Records the result of a write to standard output. Call this function if a library writes to standard output
-/// directly.
+/// Records the result of a write to standard output. Call this function after a write that bypasses this module, such
+/// as a write by a library.
 pub fn record_write_result(write_result: io::Result<()>) {
     // A broken pipe is not a failure: readers such as `head` close the pipe early.
     if let Err(error) = write_result
@@ -81,8 +82,8 @@ pub fn record_write_result(write_result: io::Result<()>) {
     }
 }
 
-/// Returns the first error that occurred while writing to standard output, if any. A command continues after such an
-/// error, so that its run is still checked and stored. The program reports the error on exit.
+/// Returns the first error that occurred while writing to standard output, if any. Eddy keeps running after such an
+/// error, so that the current test run is still checked and stored. It reports the error when it exits.
 pub fn failure() -> Option<&'static io::Error> {
     FIRST_WRITE_ERROR.get()
 }

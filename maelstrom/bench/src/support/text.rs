@@ -1,4 +1,4 @@
-//! Text formatting helpers: lists, plurals, rounding and truncation.
+//! Helpers for formatting text (lists, plurals, rounding and truncation) and for filtering log lines.
 
 /// Joins items into a list such as `1, 2 and 3`.
 pub fn list(items: impl IntoIterator<Item = String>) -> String {
@@ -10,13 +10,13 @@ pub fn list(items: impl IntoIterator<Item = String>) -> String {
     }
 }
 
-/// Returns a count with its noun: `1 node`, `2 nodes`.
+/// Formats a count and a noun, adding a plural `s` if needed. Examples are `1 node` and `2 nodes`.
 pub fn counted(count: usize, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} {noun}{plural}")
 }
 
-/// Truncates text to at most `max_chars` characters. Truncated text ends in an ellipsis.
+/// Truncates text to at most `max_chars` characters. Truncated text ends in an ellipsis, which counts toward the limit.
 pub fn shortened(text: &str, max_chars: usize) -> String {
     match text.char_indices().nth(max_chars) {
         None => text.to_owned(),
@@ -27,9 +27,9 @@ pub fn shortened(text: &str, max_chars: usize) -> String {
     }
 }
 
-/// Returns whether a log line merely echoes a message that a node sent or received. Maelstrom's libraries log every
-/// message, and those lines would crowd the node's own output out of a log excerpt. Returns `false` for an error line
-/// that quotes a message.
+/// Returns whether a log line merely echoes a message that a node sent or received. Maelstrom's client libraries log
+/// every message, so such lines would fill a log excerpt and hide the node's own output. An error line that quotes a
+/// message does not count as an echo.
 pub(crate) fn is_message_echo(line: &str) -> bool {
     const VERBS: [&str; 7] = [
         "received",
@@ -47,6 +47,8 @@ pub(crate) fn is_message_echo(line: &str) -> bool {
     let last_word = prefix
         .rsplit(|c: char| !c.is_alphabetic())
         .find(|word| !["", "message", "msg"].contains(word));
+    // In an echo, the text before the message either has no words or ends in a phrase such as "sent" or "received
+    // message". That text also does not mention an error.
     let has_message_prefix = last_word.is_none_or(|word| VERBS.contains(&word))
         && !["error", "fail", "panic"]
             .iter()
@@ -62,7 +64,8 @@ pub(crate) fn is_message_echo(line: &str) -> bool {
     has_message_prefix && (has_envelope || is_go_struct)
 }
 
-/// Truncates a line to `max_chars` characters, and appends a space and an ellipsis if it was longer.
+/// Keeps the first `max_chars` characters of a line. If the line was longer, appends a space and an ellipsis. Unlike in
+/// `shortened`, the ellipsis does not count toward the limit.
 pub fn cut_off(line: &str, max_chars: usize) -> String {
     let prefix = first_chars(line, max_chars);
     if prefix.len() < line.len() {

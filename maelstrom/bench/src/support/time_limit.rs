@@ -1,6 +1,6 @@
-//! A limit on the time that a test waits for a process.
+//! Limits how long a test waits for a child process.
 //!
-//! Without it, a node that waits for input that never arrives would block the test suite forever.
+//! Without a limit, a process that hangs while waiting for input would block the test suite forever.
 
 use std::io;
 use std::process::{Child, Command, Output, Stdio};
@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use crate::stderr::eprint_line;
 
-/// The time after which a process is killed. This is far longer than any test takes, even on a busy machine.
+/// How long a process may run before it is killed. This is far longer than any test takes, even on a busy machine.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// A guard that kills a process if it is still running after two minutes. Dropping the guard cancels the limit.
+/// A guard that kills a process after two minutes. Dropping the guard cancels the limit.
 #[derive(Debug)]
 pub struct TimeLimit {
     /// Dropping this sender cancels the time limit.

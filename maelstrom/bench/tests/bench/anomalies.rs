@@ -1,4 +1,6 @@
-//! Tests that every example in `anomalies.md` exhibits the anomaly that it is listed under.
+//! Tests the example histories in `anomalies.md`. Each example must exhibit the anomaly that its heading names.
+//!
+//! Two commands check histories: `eddy test` checks the runs that it performs, and `eddy check` checks history files.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,7 +13,7 @@ use eddy_bench::workload::{self, Settings};
 use eddy_judge::check::models::{self, Options};
 use eddy_judge::notation;
 
-/// Anomalies that are reported, but do not make a history invalid.
+/// Anomalies that the checkers report even though the history is still valid.
 const ALLOWED_ANOMALIES: [&str; 2] = ["stale", "int-send-skip"];
 
 /// The workloads for which `eddy check` uses the same anomaly names as `eddy test`.
@@ -21,7 +23,7 @@ const EDDY_CHECK_WORKLOADS: [&str; 4] = ["kafka", "lin-kv", "txn-list-append", "
 const ENTRY_INTERVAL: Duration = Duration::from_millis(10);
 
 struct Example<'a> {
-    /// The workloads that the anomaly applies to, or an empty list if it applies to all workloads.
+    /// The workloads that the anomaly applies to. An empty list means all workloads.
     workloads: Vec<&'a str>,
     anomaly: &'a str,
     lines: Vec<&'a str>,
@@ -61,13 +63,14 @@ impl Example<'_> {
         }
     }
 
-    /// Returns the consistency model that the anomaly needs, if it is not the default.
+    /// Returns the consistency model to check the example against, or `None` for the default model.
     fn consistency_model(&self) -> Option<&'static str> {
         let needs_sessions = self.anomaly.ends_with("-process");
         needs_sessions.then_some("strong-session-serializable")
     }
 
-    /// Returns the example's history. If a completion has no invocation, one is inserted directly before it.
+    /// Returns the example's history. An example may omit an invocation, which is then inserted directly before its
+    /// completion.
     fn history(&self) -> History {
         let mut pending_processes = Vec::new();
         let mut entries = Vec::new();
@@ -110,12 +113,13 @@ impl Example<'_> {
         }
         let results = check::check(&self.history(), workload, &settings, None);
         let mut names = anomaly_names(results.workload());
+        // `terms` returns the headings in `anomalies.md` that apply to this run.
         names.extend(results.terms());
         (results.verdict(), names)
     }
 
-    /// Returns the verdict and the anomaly names that `eddy check` reports, or `None` if that command does not report
-    /// this anomaly under the same name.
+    /// Returns the verdict and the anomaly names that `eddy check` reports. Returns `None` if `eddy check` does not use
+    /// this example's anomaly name.
     fn eddy_check_report(&self) -> Option<(Verdict, BTreeSet<String>)> {
         if !EDDY_CHECK_WORKLOADS.contains(&self.workload())
             || self.anomaly == "empty-transaction-graph"
@@ -137,7 +141,8 @@ fn node_of(process: Process) -> Value {
     Value::from(&*format!("n{process}"))
 }
 
-/// Adds a `:node` field to the entry's value, as Eddy's own workloads do.
+/// If the entry's value is a map, adds a `:node` field to it. Eddy-specific workloads record this field in their
+/// histories.
 fn with_node(mut entry: Operation) -> Operation {
     if let Value::Map(fields) = &mut entry.value {
         fields.insert(Value::keyword("node"), node_of(entry.process));
@@ -159,7 +164,7 @@ fn invocation_of(completion: &Operation) -> Operation {
     }
 }
 
-/// Returns the names of all anomalies in an analysis, from both its findings and its EDN results.
+/// Returns the names of all anomalies in an analysis. They come from both `findings()` and `to_edn()`.
 fn anomaly_names(analysis: &dyn Analysis) -> BTreeSet<String> {
     let results = analysis.to_edn();
     let list_at = |key| results.get(key).and_then(Value::as_seq).unwrap_or_default();

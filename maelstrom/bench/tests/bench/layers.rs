@@ -1,9 +1,10 @@
-//! Tests that the module groups are layered: a group never imports from a higher one.
+//! Tests the layering of the crate. Each directory directly under `src/` is a *group* of modules, and a group must not
+//! import from a higher group.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The directories under `src/`, from the lowest layer to the highest.
+/// The groups, from the lowest layer to the highest.
 const GROUPS: [&str; 5] = ["support", "cluster", "running", "analysis", "search"];
 
 fn list_directory(directory: &Path) -> Vec<PathBuf> {
@@ -24,7 +25,8 @@ fn source_files(path: &Path) -> Vec<PathBuf> {
     }
 }
 
-/// Returns the names that follow `crate::` outside comments. For `crate::{a, b::c}`, it returns all three names.
+/// Returns the names that follow `crate::` in `source`, ignoring comments. For example, `crate::{a, b::c}` yields `a`,
+/// `b` and `c`.
 fn imported_names(source: &str) -> Vec<String> {
     let lines = source.lines();
     let code: String = lines
@@ -54,6 +56,7 @@ fn no_group_imports_from_a_higher_one() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut upward_imports = Vec::new();
     for (level, group) in GROUPS.iter().enumerate() {
+        // The crate root re-exports the modules of the groups, so an import can name either a group or a module in it.
         let higher_modules: Vec<PathBuf> = GROUPS[level + 1..]
             .iter()
             .flat_map(|group| [list_directory(&src.join(group)), vec![src.join(group)]].concat())

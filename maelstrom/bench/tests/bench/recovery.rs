@@ -1,5 +1,8 @@
-//! Tests the recovery check at the end of a run. Each test compares nodes that recover with similar nodes that are
-//! slow, get stuck or lose data.
+//! Tests the recovery check (also called the convergence check), which runs after a test's last operation. Some of the
+//! test nodes recover. Others are similar, but recover slowly, get stuck or lose data.
+//!
+//! `Simulation::check_convergence` enables the check. `Simulation::outages` also enables it, and afterward injects
+//! further faults to see how the cluster recovers from them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -13,6 +16,7 @@ use eddy_bench::simulation::{
 use eddy_bench::workload;
 use glomers::prelude::*;
 
+/// Returns the kinds of the warnings that the recovery check issued.
 fn recovery_warning_kinds(run: &Run) -> Vec<WarningKind> {
     let kinds = run.warnings().iter().map(|warning| warning.kind);
     kinds
@@ -20,11 +24,13 @@ fn recovery_warning_kinds(run: &Run) -> Vec<WarningKind> {
         .collect()
 }
 
+/// Returns the description of the first warning of this kind.
 fn warning_text(run: &Run, kind: WarningKind) -> Option<&str> {
     let matching_warning = run.warnings().iter().find(|warning| warning.kind == kind);
     matching_warning.map(|warning| &*warning.first)
 }
 
+/// Asserts that the recovery check reported `status`, and that its evidence contains the text `evidence`.
 #[track_caller]
 fn assert_status(run: &Run, status: RecoveryStatus, evidence: &str) {
     let recovery = run.recovery();
@@ -44,17 +50,18 @@ enum Replication {
     Gossip(Duration),
     /// A node sends its whole set once after each write.
     OnWrite,
-    /// A node retries each value with a 1 s timeout. Once acknowledged, the value is never resent.
+    /// A node sends each value to each peer, and retries with a 1 s timeout. Once a peer has acknowledged the value,
+    /// the node never sends it to that peer again.
     RetryUntilAcked,
-    /// Like `Gossip`, but in the nth interval a node sends n copies of its message.
+    /// Like `Gossip`, but a node sends one copy of its message in the first interval, two in the second, and so on.
     GrowingGossip,
-    /// Like `Gossip`, but value 3 is acknowledged and dropped.
+    /// Like `Gossip`, but a node acknowledges the addition of value 3 without storing it.
     DropsValue,
-    /// Like `Gossip`, but only n0 answers reads.
+    /// Like `Gossip`, but all nodes except n0 refuse reads.
     OneReader,
-    /// Like `Gossip`, but only one read in five is answered.
+    /// Like `Gossip`, but a node refuses four out of five reads.
     FewReads,
-    /// Like `Gossip`, but a node panics on any write after 10 s.
+    /// Like `Gossip`, but a node panics if it receives a write after more than 10 s of uptime.
     PanicsLater,
 }
 
@@ -226,6 +233,7 @@ fn recovery_check_does_not_change_history_or_results() {
 #[test]
 fn replica_refusing_reads_is_reported_as_stuck() {
     let one_reader_run = set_cluster(Replication::OneReader).run(add_load());
+    // The check gives up after about 60 s. The text matches only the first digit of that number.
     let evidence = "n1 and n2 refused every read for 6";
     assert_status(&one_reader_run, RecoveryStatus::Stuck, evidence);
 
@@ -271,6 +279,7 @@ fn endless_retries_under_lag_cause_a_warning() {
             .outages([Outage::Lag])
             .run(add_load());
         assert_status(&run, RecoveryStatus::Recovered, "");
+        // During `Outage::Lag`, a round trip takes 1200 ms, which exceeds the 1 s timeout of `RetryUntilAcked`.
         warning_text(&run, WarningKind::EndlessRetry).is_some_and(|text| text.contains("1200 ms"))
     };
     assert!(has_retry_warning(Replication::RetryUntilAcked));
@@ -288,7 +297,7 @@ fn only_growing_traffic_causes_a_traffic_warning() {
     assert!(!has_traffic_warning(Replication::Gossip(ms(20))));
 }
 
-/// Decides which requests a `Register` node serves. All nodes share one map of values, so the history is always
+/// Determines which requests a `Register` node serves. All nodes share one map of values, so the history is always
 /// linearizable.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ServingPolicy {
@@ -296,15 +305,15 @@ enum ServingPolicy {
     Leader,
     /// Like `Leader`, but n0 takes half a second per request.
     SlowLeader,
-    /// Each key belongs to n1 or n2, and only its owner serves it.
+    /// Each key belongs to n1 or n2. A node serves only the requests for its own keys.
     Shards,
-    /// No node serves requests between 2 s and this time.
+    /// All nodes refuse requests from 2 s after their start until the given time.
     PausesUntil(Duration),
-    /// n2 refuses everything after 8 s.
+    /// n2 refuses all requests after 8 s of uptime.
     LosesOneNode,
     /// Each node serves one request in twenty.
     OneInTwenty,
-    /// A node serves a request only if n0 and n1 answer a ping within this time.
+    /// A node serves a request only if n0 and n1 each answer a ping within this timeout.
     PingsPeers(Duration),
     /// A node serves a request only if n0 answers a ping. No other node takes over if n0 fails.
     NeedsLeader,
@@ -427,6 +436,7 @@ fn recovery_status_depends_on_the_length_of_the_pause() {
     let run = |end| register_cluster(1, ServingPolicy::PausesUntil(secs(end))).run(kv_load(5));
     assert_status(&run(8), RecoveryStatus::Recovered, "");
     assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
+    // The check gives up after about 60 s. The text matches only the first digit of that number.
     let evidence = "n0, n1 and n2 refused every read for 6";
     assert_status(&run(1000), RecoveryStatus::Stuck, evidence);
 }
@@ -463,6 +473,7 @@ fn missing_failover_causes_only_a_warning() {
         let run = cluster.outages([Outage::Crash]).run(kv_load(2));
         assert_status(&run, RecoveryStatus::Recovered, "");
         let failover = &run.recovery().failovers[0];
+        // `minority` lists the nodes that crashed. `time` is `None` if the other nodes failed to resume service.
         let leader_crashed = failover.minority == ["n0"];
         assert_eq!(failover.time.is_none(), leader_crashed);
         assert_eq!(

@@ -1,5 +1,6 @@
-//! Tests the `side-channel` warning. Nodes that share memory must trigger it. Nodes that communicate only through
-//! messages must not, no matter how they encode and route their values.
+//! Tests the `side-channel` warning, which reports nodes that exchange data outside the network. Nodes that share
+//! memory must trigger the warning. Nodes that only send messages must never trigger it, no matter how they encode and
+//! route their values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -10,7 +11,7 @@ use eddy_bench::simulation::{Load, Run, Simulation, WarningKind, secs};
 use eddy_bench::workload::{self, Workload};
 use glomers::prelude::*;
 
-/// A correct, non-replicated implementation of every workload that stores values.
+/// A correct database without replication. It handles the requests of all storage workloads.
 #[derive(Default)]
 struct Database {
     set: Vec<Value>,
@@ -90,10 +91,11 @@ impl Database {
 enum Access {
     /// Directly, bypassing the network. This is a side channel.
     SharedMemory,
-    /// By forwarding each request along the chain of nodes. Only the last node accesses the database.
+    /// By forwarding each request to the next node in the list of nodes. Only the last node accesses the database.
     Forwarding,
 }
 
+/// A node that answers requests from a `Database`.
 struct Frontend {
     workload: String,
     access: Access,
@@ -122,12 +124,13 @@ impl Node for Frontend {
     }
 }
 
-/// Removes a field that the runtime adds again when it sends the body.
+/// Removes a field from a message body before the body is forwarded. The runtime then sets that field itself.
 fn without_field(mut body: Value, field: &str) -> Value {
     body.as_object_mut().unwrap().remove(field);
     body
 }
 
+/// Returns the description of the first side channel in a run, or `None` if there is no such warning.
 fn side_channel_warning(run: &Run) -> Option<String> {
     let warnings = run.warnings();
     let warning = warnings
@@ -137,8 +140,8 @@ fn side_channel_warning(run: &Run) -> Option<String> {
     Some(warning.first.clone())
 }
 
-/// Asserts that the warning is reported for shared memory but not for forwarding, although both clusters return the
-/// same values.
+/// Runs one cluster with shared memory and one with forwarding. Both return the same values to clients. Asserts that
+/// only the shared-memory cluster triggers the warning.
 fn assert_only_shared_memory_is_reported(workload: impl Workload + Copy + 'static) {
     let name = workload.name();
     for access in [Access::SharedMemory, Access::Forwarding] {
@@ -172,7 +175,7 @@ fn shared_memory_is_reported_in_every_storage_workload() {
     assert_only_shared_memory_is_reported(workload::TxnListAppend);
 }
 
-/// How a node shares its elements with the other nodes.
+/// How a node of the g-set workload shares its elements with the other nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Channel {
     /// By gossiping a bitmap, so that no element appears in a message as a number.

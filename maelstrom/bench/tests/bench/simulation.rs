@@ -27,7 +27,7 @@ enum Reply {
     ReadOk { messages: Vec<u64> },
 }
 
-/// A node that sends each value to all other nodes once, after a random delay.
+/// A broadcast node that forwards each client's value to all other nodes after a random delay. It never retries.
 #[derive(Default)]
 struct Flood {
     values: RefCell<Vec<u64>>,
@@ -96,7 +96,7 @@ fn add_faults_and_run(simulation: Simulation) -> Run {
         )
 }
 
-/// Faults are part of the run, so they must be reproduced too.
+/// The run includes faults, so this also checks that the faults are reproducible.
 #[test]
 fn same_seed_gives_same_messages() {
     let first_run = run_with_all_faults(7);
@@ -104,13 +104,14 @@ fn same_seed_gives_same_messages() {
     let events = first_run.journal().events();
     assert!(events.len() > 1000, "only {} events", events.len());
     let counts = first_run.net();
+    // `dropped` counts the messages that a partition blocked, and `lost` counts those that were lost at random.
     assert!(counts.dropped > 0 && counts.lost > 0, "{counts:?}");
     assert!(counts.duplicated > 0 && counts.delayed > 0, "{counts:?}");
     assert!(first_run.kills() > 0 && first_run.pauses() > 0);
 }
 
-/// Nodes report their states with `cx.show`. A report normally has the timestamp of the message that caused it, to the
-/// microsecond.
+/// Nodes report their states with `cx.show`. A state normally has exactly the same timestamp as the arrival of the
+/// message that caused it.
 #[test]
 fn watching_states_records_them_without_changing_the_run() {
     let watched_run = add_faults_and_run(Simulation::new(7).watch_states());
@@ -123,6 +124,7 @@ fn watching_states_records_them_without_changing_the_run() {
     assert_eq!(states, watched_run.states());
     let messages = std::fs::read(results_path.with_file_name("messages.jsonl")).unwrap();
     let messages = MessageTable::read(&messages[..]).unwrap();
+    // The state `{"last":7}` matches if its node received a body containing `"message":7` at the same time.
     let matches_message_time = |NodeState { at_us, node, state }: &&NodeState| {
         let value = state.replace("last", "message");
         messages.rows.iter().any(|row| {
@@ -179,7 +181,8 @@ fn assertion_message_starts_with_the_seed() {
         .assert_valid();
 }
 
-/// A node that bounces every message to its peer, so that two such nodes loop forever at zero latency.
+/// A node that forwards every message to its peer. Two such nodes pass a message back and forth forever, and at zero
+/// latency virtual time never advances.
 struct PingPong;
 
 impl Node for PingPong {
@@ -251,18 +254,22 @@ fn pause_stops_timers_and_kill_resets_state() {
                 .time_limit(secs(10)),
         )
     };
+    // The timer ticks every 10 ms, so it ticks about 1,000 times in 10 s.
     let baseline_ticks = max_ticks(&simulate(None));
     assert!((990..=1001).contains(&baseline_ticks), "{baseline_ticks}");
+    // The node is paused for 2 s, so its timer runs for only 8 s.
     let ticks_with_pause = max_ticks(&simulate(Some(Pause::one().between(secs(1), secs(3)))));
     assert!(
         (790..=802).contains(&ticks_with_pause),
         "{ticks_with_pause}"
     );
+    // The node restarts at 2 s, and counts from zero for the remaining 8 s.
     let ticks_with_kill = max_ticks(&simulate(Some(Kill::one().between(secs(1), secs(2)))));
     assert!((790..=802).contains(&ticks_with_kill), "{ticks_with_kill}");
 }
 
-/// A fault script starts a partition, which heals when the script drops the guard.
+/// A fault script (an async function that controls the network) starts a partition with `cut`. That method returns a
+/// guard, and dropping the guard heals the partition.
 #[test]
 fn scripted_cut_lasts_as_long_as_its_guard() {
     for_each_seed(|seed| {
@@ -276,7 +283,7 @@ fn scripted_cut_lasts_as_long_as_its_guard() {
             })
             .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(6)));
         let dropped_count = run.net().dropped;
-        // About a third of the 150 broadcasts happen during the cut.
+        // The run has about 150 broadcasts. The partition lasts for 2 s of the 6 s, so it drops about 50 messages.
         assert!(
             (20..90).contains(&dropped_count),
             "{dropped_count} messages were dropped"
@@ -295,7 +302,8 @@ fn overlapping_faults_of_one_kind_compose() {
         .record_all_messages()
         .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(8)));
     let lost_count = run.net().lost;
-    // Half of the operations are broadcasts. After the first second, each broadcast loses one message.
+    // There are about 25 broadcasts per second, and each sends one message between the nodes. All of these messages are
+    // lost during the last 7 s of the run, so expect about 175.
     assert!(
         (120..220).contains(&lost_count),
         "{lost_count} messages were lost"

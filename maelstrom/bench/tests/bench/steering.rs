@@ -1,4 +1,5 @@
-//! Tests runs that are steered by manual commands, such as requests and faults, given as a schedule.
+//! Tests *steering*: controlling a run with manual commands. For example, a command can send a request or inject a
+//! fault. A *schedule* lists the commands and their times.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -44,7 +45,7 @@ impl Node for Gossip {
     }
 }
 
-/// Runs three nodes with a schedule of commands. There is no generated traffic unless a command enables it.
+/// Runs `schedule` on three nodes. The workload generates no requests of its own until a `traffic` command sets a rate.
 fn run_schedule(schedule: &str) -> Run {
     let nodes = ["n0", "n1", "n2"].map(str::to_owned);
     let schedule = Schedule::parse(schedule, &nodes).expect("the schedule is well-formed");
@@ -58,6 +59,7 @@ fn run_schedule(schedule: &str) -> Run {
 /// Returns the time, the function and the value of every successful operation, excluding the final reads.
 fn completions(run: &Run) -> Vec<String> {
     let ok_operations = run.history().clients().filter(|op| op.kind == Kind::Ok);
+    // Only final reads have an extra field, `:final?`.
     let ok_operations = ok_operations.filter(|op| op.extra.is_empty());
     ok_operations
         .map(|op| format!("{:?} {} {}", op.time, op.f, op.value))
@@ -80,11 +82,17 @@ fn manual_requests_are_checked_as_operations() {
     run.assert_valid();
     let history = run.history();
     let last_entry = history.iter().next_back().expect("there are final reads");
+    // The `stop` command ends the main phase at 4 s instead of 60 s. A recovery period and the final reads follow.
     assert!(last_entry.time < secs(16), "the main phase ended at 4 s");
     let mut processes: Vec<Process> = history.clients().map(|op| op.process).collect();
     processes.sort_unstable();
     processes.dedup();
-    assert_eq!(processes.len(), 6, "three manual clients and three threads");
+    assert_eq!(
+        processes.len(),
+        6,
+        "the manual requests use three processes, and the final reads use three more"
+    );
+    // `ping` is not part of the workload, so the history records it as a generic `request` operation.
     let raw_requests = history.iter().filter(|op| op.f == "request");
     let raw_requests: Vec<String> = raw_requests.map(|op| op.value.to_string()).collect();
     assert!(
@@ -123,7 +131,8 @@ fn killed_node_runs_no_destructor() {
                       {"at":3,"do":"restart","node":"n0"}
                       {"at":4,"do":"request","node":"n0","body":{"type":"read"}}
                       {"at":5,"do":"stop"}"#;
-    let schedule = Schedule::parse(schedule, &["n0".to_owned()]).expect("a schedule");
+    let schedule =
+        Schedule::parse(schedule, &["n0".to_owned()]).expect("the schedule is well-formed");
     let run = Simulation::new(3)
         .nodes(1, move |_: &Context| SavesOnDrop {
             node: Gossip {
@@ -149,6 +158,7 @@ fn commands_after_run_end_cause_a_warning() {
     let warnings = |schedule: String| {
         let run = run_schedule(&schedule);
         let warnings = run.warnings().iter();
+        // `first` is the text of the warning's first occurrence.
         let warnings = warnings.map(|warning| (warning.count, warning.first.clone()));
         warnings.collect::<Vec<_>>()
     };
@@ -182,8 +192,9 @@ fn manual_faults_last_until_explicitly_ended() {
         r#"{"at":8,"do":"stop"}"#.to_owned(),
     ];
     let run = run_schedule(&schedule.join("\n"));
-    // The request to the killed node was refused, so it did not start an operation.
+    // Three of the four broadcasts complete. The broadcast at 6 s was refused, because n2 was down.
     assert_eq!(completions(&run).len(), 3, "{:?}", completions(&run));
+    // In the final reads, client process `n` reads from node `n`.
     let last_read = |node: u64| {
         let mut reads = run.history().clients().rev();
         let read = reads.find(|op| op.kind == Kind::Ok && op.process == Process::Client(node));

@@ -1,5 +1,5 @@
-//! Tests the warnings. A node with a subtle flaw passes Maelstrom's checkers but must trigger a warning, and the
-//! correct version must trigger none. A node that panics must abort the run.
+//! Tests Eddy's warnings about bugs that Maelstrom's checkers miss. A node with such a bug must trigger a warning, and
+//! a correct node must not. Also tests that a panic in a node aborts the run.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -17,13 +17,14 @@ enum Flaw {
     ReadsZeroForMissingKeys,
     IgnoresOwnWrites,
     NeverRetries,
+    /// Keeps the replicated write that arrives last, instead of the write with the highest version.
     KeepsLastArrival,
     NeverReplicates,
     PanicsInHandler,
     PanicsInTask,
 }
 
-/// A value and its version. The version consists of the write's logical time and the ID of the writing node.
+/// A `(version, value)` pair. The version is `(logical time of the write, ID of the writing node)`.
 type VersionedValue = ((u64, String), i64);
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -50,7 +51,8 @@ enum Request {
     },
 }
 
-/// A last-writer-wins map, which holds either registers or committed offsets.
+/// A node that stores a last-writer-wins map. The map holds registers in the transaction workload, and committed
+/// offsets in the Kafka workload.
 struct Replica {
     flaw: Flaw,
     values: RefCell<BTreeMap<String, VersionedValue>>,
@@ -77,6 +79,7 @@ impl Replica {
             match self.flaw {
                 Flaw::NeverReplicates => {}
                 Flaw::NeverRetries => cx.send(peer, &message),
+                // Unlike `send`, `deliver` retries until the peer replies.
                 _ => cx.deliver(peer, message.clone()),
             }
         }
@@ -170,7 +173,7 @@ fn cluster(flaw: Flaw) -> Simulation {
     })
 }
 
-/// Runs the transaction workload under a partition that lasts until the end of the run.
+/// Runs the transaction workload. A partition isolates one node after 1 s, and lasts until the end of the run.
 fn run_transactions(simulation: Simulation) -> Run {
     let load = Load::of(workload::TxnRwRegister).consistency_model("read-committed");
     simulation
@@ -180,7 +183,8 @@ fn run_transactions(simulation: Simulation) -> Run {
 
 fn bug_warnings(run: &Run) -> Vec<WarningKind> {
     let kinds = run.warnings().iter().map(|warning| warning.kind);
-    // Ignore side channels, because these nodes share their Kafka logs on purpose.
+    // `SideChannel` warns that nodes share data without sending messages. Ignore it, because these nodes share their
+    // Kafka logs on purpose.
     let kinds = kinds.filter(|&kind| kind != WarningKind::SideChannel);
     kinds.filter(|kind| kind.proves_bug()).collect()
 }

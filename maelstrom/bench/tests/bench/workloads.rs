@@ -1,5 +1,6 @@
-//! Tests every storage workload end to end, from its generator to its checker, against small nodes that are correct by
-//! construction. A failure here indicates a bug in the harness.
+//! End-to-end tests of the storage workloads (sets, counters, transactions, logs and registers). Each test runs a
+//! workload's generator and checker against small nodes that are correct by construction. A failure therefore indicates
+//! a bug in the test harness.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,7 +34,7 @@ fn request_type(request: &Value) -> &str {
     request["type"].as_str().expect("a request has a type")
 }
 
-/// Runs a load against a single node.
+/// Runs a workload against a single node. `make_handler` creates the closure that answers the node's requests.
 fn run_single_node<F>(load: Load, seed: eddy_bench::seed::Seed, make_handler: fn() -> F) -> Run
 where
     F: FnMut(&Value) -> Value + 'static,
@@ -48,7 +49,8 @@ where
     run
 }
 
-/// Asserts that all operations succeeded, except those whose function is in `exceptions`.
+/// Asserts that all operations succeeded and that the verdict is not invalid. Operations whose `:f` is in `exceptions`
+/// need not succeed.
 fn assert_ok_except(run: &Run, exceptions: &[&str]) {
     for operation in run.history().clients() {
         let is_exempt = exceptions.contains(&operation.f.as_ref());
@@ -223,6 +225,7 @@ fn lin_kv_accepts_proxies_to_the_service() {
                 "{error}"
             );
         }
+        // Each operation needs two messages: a request to `lin-kv` and its reply.
         assert!((1.8..2.2).contains(&run.messages_per_op()));
     });
 }

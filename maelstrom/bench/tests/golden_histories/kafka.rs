@@ -1,8 +1,10 @@
-//! Tests the kafka checker against recorded histories and Maelstrom's verdicts on them.
+//! Tests the kafka checker on recorded histories, and compares its results with Maelstrom's.
 //!
-//! Everything that Maelstrom reports under `:workload` must match, with three exceptions. The first two are arbitrary:
-//! which examples of an anomaly are chosen from a long list, and their order. The third is the error texts, which were
-//! removed from the recordings.
+//! Eddy must report the same results under `:workload` as Maelstrom, with three exceptions:
+//!
+//! - If an anomaly has many examples, the two checkers may list different examples.
+//! - The order of the examples may differ.
+//! - Error texts are not compared, because they were removed from the recordings.
 
 use std::collections::BTreeSet;
 
@@ -36,7 +38,8 @@ fn kafka_results_match_maelstrom() {
             let actual = eddy_results.get(name).unwrap_or(&Value::Nil);
             let context = format!("{} {key}", run.name);
             match name {
-                // Maelstrom reports an exception here, whereas Eddy reports a reason.
+                // Under `:error`, Maelstrom reports an exception and Eddy reports a reason, so the values cannot be
+                // compared.
                 "error" => assert!(!actual.is_nil(), "{context}"),
                 "info-txn-causes" => assert_eq!(as_set(actual), as_set(expected), "{context}"),
                 _ if expected.get("errs").is_some() => {
@@ -57,7 +60,8 @@ fn kafka_results_match_maelstrom() {
     }
 }
 
-/// Asserts that the error counts are equal. If all examples are listed, asserts that the examples are equal too.
+/// Asserts that both checkers counted the same number of errors of one kind. The list of examples (`errs`) may be
+/// truncated. If it is complete, also asserts that the examples are equal.
 fn assert_same_errors(actual: &Value, expected: &Value, context: &str) {
     let count = |entry: &Value| entry.get("count").and_then(Value::as_int).unwrap();
     assert_eq!(count(actual), count(expected), "{context}");

@@ -1,11 +1,12 @@
-//! Tests that Eddy's verdicts on recorded lin-kv histories match Maelstrom's for every key.
+//! Tests Eddy's checker on recorded lin-kv histories. For every key, Eddy's verdict must match Maelstrom's.
 
 use eddy_bench::check::{Analysis, linearizable};
 use eddy_bench::edn::Value;
 
 use crate::recordings_of;
 
-/// Returns the verdict (`:valid?`) for each key, the overall verdict, and the keys that failed.
+/// Returns three parts of a checker's results: the verdict (`:valid?`) for each key, the overall verdict, and the keys
+/// that failed.
 fn verdicts(workload: &Value) -> (Vec<(Value, Value)>, Value, Vec<Value>) {
     let verdict_of = |map: &Value| map.get("valid?").expect("a :valid?").clone();
     let results = workload
@@ -50,6 +51,7 @@ fn per_key_verdicts_match_maelstrom() {
 fn first_non_linearizable_operation_matches_maelstrom() {
     for run in recordings_of("lin-kv") {
         let eddy_results = linearizable::check(&run.history).to_edn();
+        // Lists each key with its first non-linearizable operation and the last `ok` operation before that one.
         let first_failures = |workload: &Value| -> Vec<(Value, Option<Value>, Option<Value>)> {
             let results = workload
                 .get("results")

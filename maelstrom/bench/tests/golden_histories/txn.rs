@@ -17,6 +17,7 @@ struct CheckedRun {
 fn checked_runs(workload: &str) -> Vec<CheckedRun> {
     let check = |history: &_, models: &[String]| match workload {
         "txn-list-append" => list_append::check(history, models),
+        // For `txn-rw-register`, Maelstrom treats a history without any dependencies as invalid.
         _ => rw_register::check(history, models).with_dependencies_demanded(),
     };
     let runs = recordings_of(workload).into_iter();
@@ -34,8 +35,9 @@ fn verdict(map: &Value) -> Verdict {
     }
 }
 
-/// Returns the class of a cycle anomaly, or `None` for other anomalies. A class consists of the cycle's shape and the
-/// ordering (process or real-time) that it relies on.
+/// Returns the class of a cycle anomaly, or `None` for other anomalies. A *class* is a pair of a shape and an ordering.
+/// The shape is the kind of cycle, such as `G1c`. The ordering is the extra order that the cycle relies on: `process`,
+/// `realtime`, or an empty string for none.
 fn cycle_class(anomaly: &str) -> Option<(&str, &str)> {
     let (shape, order) = match anomaly.rsplit_once('-') {
         Some((shape, order @ ("process" | "realtime"))) => (shape, order),
@@ -51,10 +53,13 @@ fn cycle_class(anomaly: &str) -> Option<(&str, &str)> {
     shapes.contains(&shape).then_some((shape, order))
 }
 
-/// Returns whether a cycle of class `class` implies a cycle of class `other`. This holds if the shape of `class` is the
-/// same as or a special case of the shape of `other`, and its ordering is at most as strong. From weakest to strongest,
-/// the orderings are none, process and real-time.
+/// Returns whether a cycle of class `class` implies a cycle of class `other`. Two conditions must hold:
+///
+/// * The shape of `class` equals the shape of `other`, or is a special case of that shape.
+/// * The ordering of `class` is no stronger than the ordering of `other`. From weakest to strongest, the orderings are
+///   none, `process` and `realtime`.
 fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
+    // In both lists, each shape is a special case of the shapes after it.
     let dependency_shapes = ["G0", "G1c"];
     let anti_dependency_shapes = ["G-single-item", "G-nonadjacent-item", "G2-item"];
     let rank = |shapes: &[&str], shape: &str| {
@@ -147,14 +152,16 @@ impl CheckedRun {
     }
 
     /// Returns whether Eddy found a transaction that read `nil` for a key and later read a value for the same key.
-    /// Elle, Maelstrom's transaction checker, reports this anomaly only since version 0.2.7, so the recorded results
-    /// lack it.
+    /// Elle, Maelstrom's transaction checker, began to report this anomaly in version 0.2.7. The recordings come from
+    /// an older version, so they lack the anomaly.
     fn has_read_after_nil(&self) -> bool {
         let actual = reported_anomalies(&self.analysis.to_edn());
         let internal = actual.get("internal").and_then(Value::as_seq);
         internal.is_some_and(|examples| examples.iter().any(is_read_after_nil))
     }
 
+    /// Asserts that Eddy and Maelstrom rule out the same consistency models. The results list these models under `not`
+    /// and `also-not`.
     fn compare_models(&self) {
         if self.has_read_after_nil() {
             return;
@@ -170,10 +177,9 @@ impl CheckedRun {
         }
     }
 
-    /// Asserts that, for every cycle anomaly that Maelstrom found, Eddy finds the same anomaly or one that implies it.
-    /// Eddy must find no other cycle anomalies. The cycle counts must match too. They are not compared for runs in
-    /// which Maelstrom's search timed out or found cycles that belong to several classes. A cycle belongs to several
-    /// classes if one of its edges is both a write dependency and an anti-dependency.
+    /// Asserts that the cycle anomalies match. For each cycle anomaly that Maelstrom found, Eddy must find the same
+    /// anomaly or one that implies it. Each cycle anomaly that Eddy finds must also appear in Maelstrom's results. The
+    /// number of cycles per anomaly must match too, except in `RUNS_WITH_DIFFERENT_CYCLE_COUNTS`.
     fn compare_cycles(&self) {
         let actual = self.analysis.anomaly_types();
         let expected = self.expected_anomalies();
@@ -210,7 +216,9 @@ impl CheckedRun {
     }
 }
 
-/// The runs in which Maelstrom classified some cycles differently, or timed out before finding them.
+/// The runs in which Maelstrom's search for cycles timed out, or in which Maelstrom assigned some cycles to a different
+/// class than Eddy does. A cycle fits several classes if one of its edges is both a write dependency and an
+/// anti-dependency.
 const RUNS_WITH_DIFFERENT_CYCLE_COUNTS: [&str; 3] = [
     "list-append-noisolation-strict",
     "list-append-stale-strict",
@@ -230,7 +238,8 @@ fn reported_anomalies(results: &Value) -> BTreeMap<String, Value> {
         .collect()
 }
 
-/// Returns whether an example of an `internal` anomaly shows a value being read after `nil`.
+/// Returns whether an example of an `internal` anomaly shows a transaction that read `nil` for a key and later read a
+/// value for the same key.
 fn is_read_after_nil(example: &Value) -> bool {
     let expected = example.get("expected");
     expected.is_some_and(|expected| expected.is_nil() || expected.as_seq() == Some(&[]))

@@ -1,6 +1,7 @@
-//! Compares Eddy's results for each recorded run with Maelstrom's. The statistics, availability and exceptions are
-//! compared for every run. For the workloads in [`WORKLOAD_COMPARATORS`], the workload's results, the verdict and the
-//! exit code are compared too.
+//! Checks histories that Maelstrom recorded, and compares Eddy's results with Maelstrom's.
+//!
+//! The `:stats`, `:availability` and `:exceptions` sections of the results are compared for every run. For the
+//! workloads in [`WORKLOAD_COMPARATORS`], the `:workload` section, the verdict and the exit code are compared too.
 
 use std::sync::Arc;
 
@@ -10,7 +11,8 @@ use eddy_bench::history::History;
 
 use crate::{Recording, recordings, recordings_of};
 
-/// A function that compares Maelstrom's `:workload` results with Eddy's, and appends any differences to a list.
+/// A function that compares the `:workload` sections of two results. Its arguments are the run, Maelstrom's section,
+/// Eddy's section, and a list to which it appends any differences.
 type Comparator = fn(&Recording, &Value, &Value, &mut Vec<String>);
 
 /// The workloads whose `:workload` results are compared in this module, each with its comparison function.
@@ -27,8 +29,8 @@ fn check(run: &Recording) -> Results {
     check::check(&run.history, &*run.workload, &run.settings, None)
 }
 
-/// Checks a run as Maelstrom does. This removes the `:final?` flag from broadcast reads, because Eddy's set checker is
-/// stricter about final reads than Maelstrom's.
+/// Checks a run by Maelstrom's rules. Eddy's set checker is stricter about final reads than Maelstrom's, so this
+/// function first removes the `:final?` flag from broadcast reads.
 fn check_as_maelstrom(run: &Recording) -> Results {
     let mut history = History::default();
     for operation in run.history.iter() {
@@ -41,12 +43,13 @@ fn check_as_maelstrom(run: &Recording) -> Results {
     check::check(&history, &*run.workload, &run.settings, None)
 }
 
-/// Compares all recorded runs of a workload with Maelstrom's results, and panics with a list of any differences.
+/// Checks every recorded run of a workload. If Eddy's results differ from Maelstrom's, panics with a list of the
+/// differences.
 fn assert_matches_maelstrom(workload: &str) {
     let (_, compare) = WORKLOAD_COMPARATORS
         .into_iter()
         .find(|(name, _)| *name == workload)
-        .expect("the workload is compared");
+        .expect("the workload has a comparator");
     let mut differences = Vec::new();
     for run in recordings_of(workload) {
         let results = check_as_maelstrom(&run);
@@ -91,8 +94,8 @@ fn record_difference<T: std::fmt::Debug>(
     ));
 }
 
-/// Collects the paths at which two values differ. An EDN list equals a vector with the same items, and a tagged record
-/// equals a map with the same entries.
+/// Appends a line to `differences` for each place where two EDN values differ. A list counts as equal to a vector with
+/// the same items, and a tagged record counts as equal to a map with the same entries.
 fn diff(path: &str, expected: &Value, actual: &Value, differences: &mut Vec<String>) {
     if let (Some(expected), Some(actual)) = (expected.as_map(), actual.as_map()) {
         for key in expected
@@ -106,7 +109,7 @@ fn diff(path: &str, expected: &Value, actual: &Value, differences: &mut Vec<Stri
                 (None, Some(value)) => {
                     differences.push(format!("{path}: Maelstrom has no {value}"))
                 }
-                (None, None) => unreachable!("the key is one of either map"),
+                (None, None) => unreachable!("the key comes from one of the two maps"),
             }
         }
     } else if let (Some(expected), Some(actual)) = (expected.as_seq(), actual.as_seq()) {
@@ -162,8 +165,8 @@ fn compare_echoes(
     );
 }
 
-/// Compares exactly, but ignores three things: the error text of a failed checker, the extra key that Eddy adds to such
-/// a failure, and whether a `:range` bound is written as `1` or `1.0`.
+/// Compares exactly, with two exceptions. First, if Maelstrom's checker crashed, the comparison ignores the error text
+/// and Eddy's extra `VALID_IN_EDDY` key. Second, a `:range` bound of `1` counts as equal to `1.0`.
 fn compare_unique_ids(
     run: &Recording,
     expected: &Value,
@@ -249,7 +252,7 @@ fn statistics_availability_and_exceptions_match_maelstrom() {
         for key in ["stats", "availability", "exceptions"] {
             let mut section_differences = Vec::new();
             let expected = run.results.get(key).expect("Maelstrom has every section");
-            let actual = actual.get(key).expect("every section is there");
+            let actual = actual.get(key).expect("Eddy has every section");
             diff(
                 &format!(":{key}"),
                 expected,

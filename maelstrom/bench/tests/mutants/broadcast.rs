@@ -1,8 +1,10 @@
-//! Mutants for the broadcast workload. Each has one flaw, and the checker must reject it.
+//! Mutants for the broadcast workload. A mutant is a node implementation with one deliberate flaw, and the checker must
+//! reject it.
 //!
 //! One mutant is the first solution from the broadcast lesson, which sends each value only once. The other mutants are
-//! based on a correct protocol: nodes form a star with the first node as its hub, and resend each value every second
-//! until the neighbor acknowledges it. Each flaw breaks one part of that protocol.
+//! based on a correct protocol. In that protocol, the nodes form a star: the first node is the hub, and the other nodes
+//! are its leaves. A node resends a value to a neighbor once per second until the neighbor acknowledges the value. Each
+//! flaw breaks one part of the protocol.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,11 +26,11 @@ enum Flaw {
     None,
     /// Nodes do not send values to each other.
     NeverReplicates,
-    /// Nodes drop every tenth value from clients, but still acknowledge it.
+    /// Nodes acknowledge every value from a client, but drop one value in ten.
     DropsOneInTen,
     /// The hub does not forward values.
     HubDoesNotForward,
-    /// Nodes drop some values from peers, but still acknowledge them.
+    /// Nodes acknowledge every value from a peer, but drop one value in ten.
     AcknowledgesWithoutStoring,
     /// A read returns only the latest 100 values.
     ForgetsOldValues,
@@ -95,10 +97,18 @@ pub static SUITE: MutantSuite = MutantSuite::new(
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
     Topology,
-    Broadcast { message: i64 },
+    Broadcast {
+        message: i64,
+    },
     Read,
-    Values { values: BTreeSet<i64> },
-    Seen { values: BTreeSet<i64> },
+    /// Forwards values to a neighbor.
+    Values {
+        values: BTreeSet<i64>,
+    },
+    /// Acknowledges forwarded values.
+    Seen {
+        values: BTreeSet<i64>,
+    },
 }
 
 struct StarNode {
@@ -212,7 +222,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     )
 }
 
-/// Runs the first solution from the broadcast lesson.
+/// Runs the first solution from the broadcast lesson, which floods each value without retries.
 fn run_flood(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,

@@ -1,4 +1,4 @@
-//! Mutants for the echo workload. Each has one flaw, and the checker must reject it.
+//! Mutants for the echo workload. A *mutant* is a node with one deliberate flaw. The checker must reject every mutant.
 
 use std::cell::RefCell;
 
@@ -74,7 +74,7 @@ enum Request {
 
 struct Echo {
     flaw: Flaw,
-    /// The text of the last request.
+    /// The text of the most recent request.
     last_text: RefCell<String>,
 }
 

@@ -1,9 +1,10 @@
-//! Runs each mutant (a deliberately broken node) with many seeds, counts the runs that the checker rejects, and records
-//! why each remaining run was not rejected. `make mutants` prints one row per mutant.
+//! Runs each mutant (a node with a deliberate flaw) with many seeds, and counts the runs that the checker rejects. If
+//! the checker does not reject a run, the test records the reason. `make mutants` prints the results as a Markdown
+//! table with one row per mutant.
 //!
-//! A flaw does not cause an anomaly in every run. For example, a node that loses data on restart may never be killed. A
-//! run may therefore be accepted, but only if its clients saw nothing wrong. Where possible, [`cross_check`] confirms
-//! this independently of the checker.
+//! A flaw does not cause an anomaly in every run. For example, a node that loses data on restart may never be killed.
+//! The checker is right to accept such a run, because the clients saw nothing wrong. Where possible, [`cross_check`]
+//! independently confirms that the clients of an accepted run saw no anomaly.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -25,7 +26,7 @@ const LOCK_NOT_POISONED: &str = "no thread panics while holding the lock";
 #[derive(Default)]
 struct Tally {
     rejected_count: u64,
-    /// The number of runs that were not rejected, by reason.
+    /// The number of runs that were accepted or undecided, keyed by the reason. False negatives are not included.
     other_outcomes: BTreeMap<&'static str, u64>,
     /// The seeds of runs that were accepted although their clients saw something wrong.
     false_negatives: Vec<u64>,
@@ -49,7 +50,7 @@ impl Tally {
         }
     }
 
-    /// Returns the result cells of the mutant's row.
+    /// Formats this tally as the last cells of the mutant's table row.
     fn result_cells(&self, seed_count: u64) -> String {
         let other_outcomes = self.other_outcomes.iter();
         let other_outcomes: Vec<String> = other_outcomes
@@ -67,7 +68,8 @@ impl Tally {
     }
 }
 
-/// Returns the cells that identify the mutant in its row.
+/// Formats the first cells of the mutant's table row: the workload, the flaw, and the fault profile (the faults that
+/// expose the flaw).
 fn row_prefix(suite: &MutantSuite, mutant: &Mutant) -> String {
     let (workload, Mutant { flaw, profile, .. }) = (suite.workload.name(), mutant);
     format!("| {workload} | {flaw} | {profile} |")

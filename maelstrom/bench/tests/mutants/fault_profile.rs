@@ -1,5 +1,5 @@
-//! Fault profiles: the network conditions and faults under which the mutants (deliberately broken nodes) run. Each
-//! profile exposes different flaws.
+//! Defines the network conditions and faults under which the mutants run. A *mutant* is a deliberately broken node.
+//! Each fault profile exposes different bugs.
 
 use std::fmt;
 
@@ -15,17 +15,20 @@ pub enum FaultProfile {
     LowLatency,
     /// Latency is exponentially distributed with a mean of 300 ms.
     HighLatency,
+    /// The network drops 30% of the messages.
     Loss,
-    /// Messages arrive out of order.
+    /// Some messages are delayed, so messages arrive out of order.
     Reordering,
     LossAndReordering,
     Partitions,
     /// One node at a time is partitioned from all the others.
     IsolatedNode,
-    /// One node at a time is killed. There is no latency, so every message that the node has already sent is delivered.
+    /// One node at a time is killed. The network has no latency, so a kill loses none of the messages that the node has
+    /// already sent.
     Kills,
-    /// The first node is killed once and restarts after 1 ms. More kills would hide anomalies: a request that is
-    /// interrupted by a kill may take effect at any later time, and a few such requests can explain any value.
+    /// The first node is killed once and restarts after 1 ms. More kills would hide anomalies, because each kill
+    /// interrupts requests. The checker must assume that an interrupted request can take effect at any later time, so a
+    /// few such requests can explain any value that a read returns.
     OneKill,
     /// Wall clocks jump backward and forward.
     ClockSkew,
@@ -76,7 +79,7 @@ impl FaultProfile {
 }
 
 impl fmt::Display for FaultProfile {
-    /// Writes the faults and the latency.
+    /// Formats the profile as its list of faults, followed by its latency.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts: Vec<String> = self.faults().iter().map(Schedule::to_string).collect();
         let latency = self.latency();

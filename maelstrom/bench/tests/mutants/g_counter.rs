@@ -1,4 +1,8 @@
-//! Mutants for the g-counter workload. Each is a grow-only counter with one flaw, and the checker must reject it.
+//! Mutants for the g-counter workload. A *mutant* is a solution with one deliberate flaw, and the checker must reject
+//! it.
+//!
+//! Most counters here implement the `Step` trait, the interface of the solutions in the g-counter lesson. `StepNode`
+//! turns such a counter into a node.
 
 use std::cell::Cell;
 
@@ -115,7 +119,7 @@ impl Step for Correct {
     }
 }
 
-/// Counts only the `add` requests from its own clients.
+/// Counts only the `add` requests from this node's own clients, and never replicates them.
 #[derive(Default)]
 struct NeverReplicates(Cell<u64>);
 
@@ -137,6 +141,7 @@ struct SendsOnce(Cell<u64>);
 impl Step for SendsOnce {
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
         self.0.update(|sum| sum + delta);
+        // Forward the request only if it came from a client. Client IDs start with `c`.
         if cx.sender().starts_with('c') {
             for peer in cx.peers() {
                 cx.send(peer, &serde_json::json!({ "type": "add", "delta": delta }));

@@ -1,5 +1,5 @@
-//! A grow-only set CRDT, and mutants of it that make typical mistakes. Each mutant differs from the correct set in one
-//! line, and must be rejected by the checker.
+//! A grow-only set CRDT, and its *mutants*. A mutant is a variant of the set with one typical mistake. The checker must
+//! reject every mutant.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -21,10 +21,10 @@ enum Flaw {
     SendsOnce,
     /// A node keeps the larger of two sets instead of their union.
     KeepsLargerSet,
-    /// A node's background gossip includes each element only once, even if the message was lost.
+    /// A node's background gossip sends each element only once. If that gossip is lost, the node does not retry.
     NeverResends,
-    /// A node acknowledges an element to the client before sending the element to its peers, and may be killed in
-    /// between.
+    /// A node acknowledges an element to the client before it sends the element to its peers. If the node is killed in
+    /// between, the element is lost.
     AcknowledgesEarly,
     /// A node acknowledges one element in ten without storing it.
     DropsOneInTen,

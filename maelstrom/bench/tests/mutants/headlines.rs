@@ -1,8 +1,8 @@
-//! Snapshot tests of Eddy's diagnosis of each mutant (a node with one deliberate flaw). The files in `headlines/` list
-//! each flaw, followed by the headline (the one-line summary) of its diagnosis.
+//! Snapshot tests for Eddy's diagnoses of mutants. A *mutant* is a node with one deliberate flaw, and a *headline* is
+//! the one-line summary of a diagnosis. For each mutant, a file in `headlines/` states the flaw and then the headline.
 //!
-//! After a change to the explanations, run these tests with `UPDATE_EXPECT=1` and check every changed headline against
-//! the flaw above it. A headline may omit the cause, but it must not state a wrong cause.
+//! After changing how Eddy diagnoses anomalies, run these tests with `UPDATE_EXPECT=1`. Then check that each changed
+//! headline still fits its mutant's flaw. A headline may omit the cause, but it must not state a wrong cause.
 
 use eddy_bench::seed::Seed;
 use eddy_bench::simulation::explain;
@@ -13,6 +13,7 @@ use crate::suite::MutantSuite;
 fn assert_headlines_match(suite: &MutantSuite) {
     let mut text = String::new();
     for (mutant, seed_count) in suite.mutants.iter().zip(suite.seeds_needed()) {
+        // The suite tries seeds 0, 1, 2 and so on until one exposes the flaw, so that seed is `seed_count - 1`.
         let seed = Seed(seed_count.as_ref().expect("the mutant is rejected") - 1);
         let diagnosis = explain(|| (mutant.run)(mutant.profile, seed));
         let replay_summary = diagnosis
@@ -29,7 +30,7 @@ fn assert_headlines_match(suite: &MutantSuite) {
     expect_file![format!("headlines/{}.txt", suite.workload.name())].assert_eq(&text);
 }
 
-/// Declares a test for each module of mutants.
+/// Declares one test per workload. Each argument names the module that holds the mutants for a workload.
 macro_rules! headline_tests {
     ($($workload:ident)*) => {$(
         #[test]

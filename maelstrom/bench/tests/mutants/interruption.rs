@@ -9,14 +9,14 @@ use eddy_bench::simulation::Run;
 use crate::suite::MutantSuite;
 use crate::table::ALL_SUITES;
 
-/// The number of points at which each history is truncated.
+/// The number of prefixes that are checked for each history.
 const PREFIX_COUNT: usize = 6;
 
-/// The number of fault profiles (combinations of latency and faults) under which the correct nodes of each workload
-/// run.
+/// How many fault profiles are tested for each workload. A *fault profile* is a combination of latency and faults.
 const PROFILE_COUNT: usize = 2;
 
-/// Truncates a run's history at evenly spaced points, and asserts that the verdict for every prefix is unknown.
+/// Truncates a run's history at evenly spaced points. Checks each prefix as an interrupted run, and asserts that the
+/// verdict is `Unknown`.
 fn assert_prefix_verdicts_are_unknown(suite: &MutantSuite, run: &Run) {
     let full_history = run.history();
     for prefix_number in 1..=PREFIX_COUNT {
@@ -44,6 +44,8 @@ fn assert_prefix_verdicts_are_unknown(suite: &MutantSuite, run: &Run) {
 #[test]
 fn interrupted_correct_run_has_unknown_verdict() {
     thread::scope(|scope| {
+        // Each suite has a correct node for one workload, and buggy versions of it (mutants). Only the correct node
+        // runs here.
         for suite in ALL_SUITES {
             scope.spawn(|| {
                 let runs = suite.correct_runs().take(PROFILE_COUNT);

@@ -1,4 +1,8 @@
-//! A load balancer that forwards every second job to the next node, and mutants of it that make typical mistakes.
+//! Tests that the checker of the `jobs` workload catches typical mistakes in a load balancer.
+//!
+//! In the correct balancer, a node runs half of its jobs itself and forwards the other half to the next node. The node
+//! that runs a job is the job's *worker*. Each node has a fixed number of *slots*, and each slot runs one job at a
+//! time. A *mutant* is a version of the balancer with one deliberate flaw.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -18,17 +22,17 @@ use crate::suite::{Mutant, MutantSuite};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A job is acknowledged and never run.
+    /// A node acknowledges every eighth job without running it.
     AcknowledgesWithoutRunning,
-    /// A node reports itself as the worker of a job that another node ran.
+    /// A node forwards a job, but tells the client that it ran the job itself.
     ReportsItselfAsWorker,
-    /// A node runs any number of jobs concurrently, regardless of its slots.
+    /// A node runs all its jobs at once, without waiting for a free slot.
     IgnoresSlots,
-    /// A job runs again if the worker's reply is late.
+    /// If the reply to a forwarded job is late, the forwarding node also runs the job itself.
     RerunsOnTimeout,
-    /// A job is refused if the worker's reply is late.
+    /// If the reply to a forwarded job is late, the forwarding node tells the client that the job did not run.
     RefusesOnTimeout,
-    /// The final `executed` request is never answered.
+    /// A node never answers the final `executed` request, which asks the node to list the jobs that it has run.
     NeverReportsJobs,
     /// The `worker` field of the reply is a number instead of a node name.
     WorkerIsNumber,
@@ -83,9 +87,11 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// The timeout after which `RerunsOnTimeout` and `RefusesOnTimeout` consider a reply late.
+/// How long the mutants `RerunsOnTimeout` and `RefusesOnTimeout` wait for the reply to a forwarded job.
 const REPLY_TIMEOUT: Duration = ms(40);
 
+/// A request to a node. `Job` comes from a client, and `Work` is a job that another node has forwarded. `units` is the
+/// size of a job.
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
@@ -99,7 +105,9 @@ struct Balancer {
     flaw: Flaw,
     /// A semaphore with one permit per slot, and the duration of one unit of work in milliseconds.
     capacity: RefCell<(Rc<Semaphore>, u64)>,
+    /// The number of jobs that clients have sent to this node.
     received_count: Cell<usize>,
+    /// How many times this node has run each job, by job ID.
     run_counts: RefCell<BTreeMap<String, u64>>,
 }
 
@@ -125,7 +133,7 @@ impl Balancer {
         *self.run_counts.borrow_mut().entry(job).or_default() += 1;
     }
 
-    /// Runs a job on this node or on the next node. Returns the value for the reply's `worker` field.
+    /// Runs a job on this node, or forwards it to the next node. Returns the node name to report as the job's worker.
     async fn dispatch_job(&self, job: String, units: u64, cx: &Context) -> Result<String> {
         let count = self.received_count.get();
         self.received_count.set(count + 1);

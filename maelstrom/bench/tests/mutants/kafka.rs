@@ -1,4 +1,5 @@
-//! Mutants for the kafka workload. Each is a log store with one flaw, and the checker must report the matching anomaly.
+//! Tests the checker of the kafka workload with *mutants*. A mutant is a log store with one deliberate flaw, and the
+//! checker must report the anomaly that this flaw causes.
 
 mod polls;
 mod storage;
@@ -18,6 +19,7 @@ use storage::*;
 
 type Log = Vec<Value>;
 
+/// The correct store and its mutants. Each `flaw` completes the phrase "nodes that ...".
 pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Kafka,
     run::<Correct>,
@@ -103,8 +105,8 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// A store of logs, one per key. The default methods are correct, and each mutant overrides some of them with a flawed
-/// version.
+/// A store of logs, one per key. The default methods are correct, and each mutant replaces some of them with flawed
+/// versions.
 trait LogStore: Default + 'static {
     /// Appends a message, and returns its offset.
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
@@ -141,6 +143,7 @@ enum Reply {
     },
 }
 
+/// A node that serves the kafka workload from the log store `M`.
 #[derive(Default)]
 struct Broker<M>(M);
 
@@ -178,7 +181,7 @@ fn run<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
     )
 }
 
-/// Runs the nodes at a high request rate, for flaws that appear only when many operations are concurrent.
+/// Like `run`, but at a high request rate. Some flaws appear only when many operations are concurrent.
 fn run_at_high_rate<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default());
     let load = Load::of(workload::Kafka).rate(500.0).time_limit(secs(4));
@@ -208,7 +211,7 @@ fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }
 
-/// The correct store. It keeps each log under its key in lin-kv, and passes every error on to the client.
+/// The correct store. It stores each log as a single value in lin-kv, and returns all errors to the client.
 #[derive(Default)]
 struct Correct;
 

@@ -1,8 +1,9 @@
 //! A leader election protocol, and mutants of it that make typical mistakes.
 //!
-//! Each mutant adds one flaw to the same small protocol. About every 400 ms, a node that has no leader requests votes
-//! from all nodes, and a leader requests votes again to renew its lease. After voting, a node refuses other candidates
-//! for 2 s, but the leader's lease lasts only 1 s. The term is stored on disk.
+//! Each mutant adds one flaw to the same small protocol. About every 400 ms, a node that knows of no leader asks all
+//! nodes for their votes. A leader does the same in order to renew its lease. After voting, a node refuses other
+//! candidates for 2 s. The leader's lease lasts only 1 s, so it expires before another node can be elected. Each node
+//! stores its term on disk.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
@@ -22,11 +23,11 @@ use crate::suite::{Mutant, MutantSuite};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A voter votes for every candidate in a term, instead of only one.
+    /// A node votes for every candidate in a term, instead of for only one candidate.
     VotesTwice,
-    /// Instead of the term, a node reports how many leaders it has seen since it started.
+    /// A node reports the wrong number as its term: the number of leaders that it has seen since it last started.
     TermResetsOnRestart,
-    /// A leader does not step down when its lease expires, but only when it sees a higher term.
+    /// A leader keeps leading after its lease has expired. It steps down only when it sees a higher term.
     NeverStepsDown,
     /// A voter does not learn which candidate was elected.
     NeverLearnsLeader,
@@ -71,7 +72,8 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// The duration of a leader's lease. The lease starts when the leader sends a vote request that a majority then grants.
+/// The duration of a leader's lease. The lease is measured from the time at which the leader sent its last successful
+/// vote request.
 const LEASE_DURATION: Duration = secs(1);
 
 /// How long a node refuses to vote for a different candidate after it has voted.
@@ -80,6 +82,7 @@ const PROMISE_DURATION: Duration = secs(2);
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
+    /// A client's question about the current leader and term.
     Leader,
     /// A vote request. `leads` is true if the sender is already the leader.
     Ask {
@@ -93,7 +96,7 @@ enum Request {
     },
 }
 
-/// The simulated disks: each node's latest term, and its vote in that term.
+/// The simulated disks. Each node ID maps to the node's latest term and the candidate that it voted for in that term.
 type Disks = Rc<RefCell<BTreeMap<String, (u64, String)>>>;
 
 struct Election {
@@ -107,12 +110,14 @@ struct State {
     voted_for: String,
     /// Until this time, the node neither votes for another node nor requests votes.
     promised_until: Instant,
-    /// The leader of `term`, once it has announced itself.
+    /// The leader of `term`, or `None` if this node knows of no such leader.
     leader: Option<String>,
     /// The number of leaders that this node has seen since it started.
     leaders_seen: u64,
-    /// The term and the time of the last request for votes.
+    /// The term in which this node last requested votes, and the time of that request.
     last_request: (u64, Instant),
+    /// The number of times that this node has requested votes. A vote echoes this number, so that the node can ignore
+    /// votes for earlier requests.
     round: u64,
     votes: BTreeSet<String>,
     lease_end: Instant,
@@ -154,8 +159,8 @@ impl Election {
             .insert(cx.id().to_owned(), persisted_vote);
     }
 
-    /// Requests votes for a new term. If this node is the leader, requests votes for the current term instead, which
-    /// renews its lease.
+    /// Asks for votes. A candidate starts a new term. A leader stays in its current term, and uses the votes to renew
+    /// its lease.
     fn request_votes(&self, cx: &Context) {
         let now = Instant::now();
         let state = &mut *self.state.borrow_mut();
@@ -191,7 +196,7 @@ impl Election {
         let state = &mut *self.state.borrow_mut();
         let candidate = cx.sender();
         if term > state.term && state.leader.as_deref() == Some(cx.id()) {
-            // Step down, because a node with a higher term would never follow this leader.
+            // Step down. The sender has a higher term, so it would never follow this node.
             state.leader = None;
             state.lease_end = now;
         }

@@ -1,8 +1,8 @@
-//! Broken key-value stores, each of which the lin-kv checker must reject.
+//! Tests that the lin-kv checker rejects broken key-value stores, called *mutants*.
 //!
 //! Each mutant adds one bug to the same small store. The first node is the primary: it holds the registers, and the
-//! other nodes forward requests to it. The bug-free store passes under the same faults, which shows that each mutant is
-//! rejected because of its bug.
+//! other nodes forward requests to it. The bug-free store must pass under the faults that each mutant is tested with.
+//! This shows that a mutant is rejected because of its bug, not because of the faults.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ enum Bug {
     SplitBrain,
     /// Compare-and-set is not atomic: it sleeps between the comparison and the write.
     LostUpdate,
-    /// A write is visible before it commits, and may then be rolled back with a definite error.
+    /// A write is visible before it commits. Some writes are then rolled back, and the client gets a definite error.
     DirtyRead,
     /// A forwarded request is retried after a timeout, so it may take effect twice.
     RetriedWrite,
@@ -119,7 +119,7 @@ enum Reply {
 struct Store {
     bug: Bug,
     registers: RefCell<BTreeMap<u64, u64>>,
-    /// The primary's simulated disk, which survives when the node is killed.
+    /// The primary's simulated disk. Its contents survive a crash of the node.
     disk: Disk,
 }
 

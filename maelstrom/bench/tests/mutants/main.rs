@@ -1,5 +1,5 @@
 //! Tests the checkers with *mutants*: deliberately broken nodes that the checkers must reject. Also generates the table
-//! of mutants in the README.
+//! of mutants in this directory's `README.md`.
 
 mod every_seed;
 mod fault_profile;

@@ -1,5 +1,5 @@
-//! Naive checks of a run's history that are independent of the real checkers. Only unique-ids, broadcast, g-set and the
-//! counters have such a check. For other workloads, the real checker's verdict is trusted.
+//! Naive history checks, written independently of the real checkers. They exist only for the workloads `unique-ids`,
+//! `broadcast`, `g-set`, `g-counter` and `pn-counter`. For other workloads, the real checker's verdict is trusted.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,8 @@ use eddy_bench::edn::Value;
 use eddy_bench::history::{Kind, Operation, Process};
 use eddy_bench::simulation::Run;
 
-/// Double-checks a run that the workload's checker has accepted. Returns the reason why the run is acceptable, or an
-/// error that describes the anomaly that the clients saw.
+/// Double-checks a run that the workload's checker has accepted. Returns `Ok` with the reason for accepting the run, or
+/// `Err` with a description of an anomaly that the checker missed.
 pub fn cross_check(run: &Run) -> Result<&'static str, String> {
     match run.workload() {
         "unique-ids" => check_ids(run),

@@ -1,6 +1,7 @@
-//! A single-node shop, and mutants of it that make typical mistakes.
+//! Tests the checker of the orders workload with *mutants*. A mutant is a version of a simple shop that has one
+//! deliberate flaw. The flaws are typical mistakes.
 //!
-//! The shop runs on n0, and the other nodes forward every request to it. Each mutant has one flaw.
+//! Node n0 holds the shop's state, and the other nodes forward every request to n0.
 
 use std::cell::{Cell, Ref, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +49,8 @@ macro_rules! mutant {
     };
 }
 
+/// The correct shop and its mutants. Each description completes the phrase "nodes that ...", and is followed by the
+/// anomaly that the checker must report.
 pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Orders,
     |profile, seed| run(Flaw::None, profile, seed),
@@ -71,7 +74,8 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// The interval at which a node refreshes its copy of the shop. Some mutants serve stale reads from this copy.
+/// The interval at which a node copies the current state of its shop. Some mutants serve reads from this copy, which
+/// may be stale.
 const COPY_REFRESH_INTERVAL: Duration = ms(400);
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -103,6 +107,7 @@ enum Request {
 
 #[derive(Clone, Default)]
 struct Order {
+    /// Whether the order was accepted. This is `None` if a payment has arrived but the order itself has not.
     accepted: Option<bool>,
     payments: Vec<String>,
 }
@@ -155,7 +160,7 @@ struct ShopNode {
     flaw: Flaw,
     shop: RefCell<Shop>,
     copy: RefCell<Shop>,
-    /// Statistics that cover only the orders that this node forwarded.
+    /// Statistics for only those orders that this node forwarded to n0.
     local_statistics: RefCell<Statistics>,
     should_inject_calls: Cell<u64>,
 }
@@ -168,8 +173,8 @@ impl ShopNode {
         }
     }
 
-    /// Returns whether to inject `flaw` now. This is the case if the node has the flaw and the number of calls to this
-    /// method so far is a multiple of `one_in`.
+    /// Returns whether to inject `flaw` now. If the node has this flaw, the method returns `true` once every `one_in`
+    /// calls. Otherwise it always returns `false`.
     fn should_inject(&self, flaw: Flaw, one_in: u64) -> bool {
         self.should_inject_calls
             .set(self.should_inject_calls.get() + 1);

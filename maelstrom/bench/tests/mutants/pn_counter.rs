@@ -1,5 +1,11 @@
-//! A PN-counter CRDT, and mutants of it that make typical mistakes. The checker must reject every mutant. One mutant is
-//! the first solution from the pn-counter lesson. Each of the others differs from the correct counter in one line.
+//! Tests that the checker of the `pn-counter` workload catches typical mistakes in a PN-counter CRDT.
+//!
+//! In the correct counter, each node keeps a *total*, the sum of the deltas that its own clients have added. It gossips
+//! that total with a sequence number, and its peers keep the total with the highest sequence number.
+//!
+//! A *mutant* is a counter with one deliberate flaw. Most mutants differ from the correct counter in one line. The
+//! exception comes from the tutorial in `challenges/pn-counter`. It is a naive solution that sends each delta only
+//! once.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,15 +24,15 @@ use crate::suite::{Mutant, MutantSuite};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A node keeps the greater of a peer's old and new total (the sum of that peer's deltas), as if totals could only
-    /// grow.
+    /// A node keeps the highest total that it has received from each peer. This is wrong because deltas can be
+    /// negative.
     KeepsMaximum,
-    /// A node adds a received total to the previous total, as if it were a delta.
+    /// A node treats a received total as a delta, and adds it to the peer's previous total.
     AddsTotals,
-    /// A node keeps the total that arrived last, although messages can arrive out of order.
+    /// A node keeps the total that arrived last. This is wrong because messages can arrive out of order.
     KeepsLastReceived,
-    /// A restarted node publishes its total under the same name as before the restart, although the total and its
-    /// sequence number start again from zero.
+    /// A restarted node publishes its total under the same name as before the restart. This is wrong because its total
+    /// and its sequence number start again from zero.
     ReusesIncarnationName,
 }
 
@@ -67,8 +73,8 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// The sequence number and the total of each incarnation of a node. An incarnation lasts from a start to the next
-/// crash.
+/// Maps the name of each incarnation to its sequence number and its total. An *incarnation* is one lifetime of a node,
+/// from a start to the next crash.
 type Totals = BTreeMap<String, (u64, i64)>;
 
 struct PnCounter {
@@ -165,7 +171,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     )
 }
 
-/// Runs the first solution from the pn-counter lesson.
+/// Runs the naive solution that sends each delta only once.
 fn run_lesson_solution(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,

@@ -5,8 +5,8 @@ use crate::fault_profile::FaultProfile;
 use crate::suite::MutantSuite;
 use crate::{broadcast, g_set};
 
-/// Shrinks the run of the first mutant that fails under partitions, and asserts that the shrunk run still contains a
-/// partition.
+/// Picks the first mutant whose flaw is exposed by partitions, and shrinks a failing run of that mutant. Asserts that a
+/// partition still drops messages in the shrunk run.
 fn assert_partition_is_kept(suite: &MutantSuite) {
     let mut mutants = suite.mutants.iter();
     let index = mutants.position(|mutant| mutant.profile == FaultProfile::Partitions);
@@ -17,7 +17,7 @@ fn assert_partition_is_kept(suite: &MutantSuite) {
     let explanation = shrunk_run.results().explanation().unwrap_or_default();
     assert!(
         shrunk_run.net().dropped > 0,
-        "without a partition: {explanation}"
+        "the shrunk run has no partition: {explanation}"
     );
 }
 

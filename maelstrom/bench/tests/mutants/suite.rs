@@ -1,7 +1,8 @@
-//! Defines mutants (deliberately broken nodes), and the assertions that every workload's mutant tests share.
+//! Defines mutants (deliberately broken nodes) and the assertions that the mutant tests of all workloads share.
 //!
-//! Every mutant has a correct version, which must pass under the same faults and seeds. This shows that the checker
-//! rejects the mutant because of its flaw, and not because the implementation is simplistic.
+//! Every mutant has a *correct version*: the same implementation without the flaw. The correct version must pass under
+//! the same faults and seeds. This shows that the checker rejects the mutant because of its flaw, and not because of
+//! some other weakness of the implementation.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -18,24 +19,25 @@ use eddy_bench::workload::{EchoAnalysis, UniqueIdsAnalysis, Workload};
 
 use crate::fault_profile::FaultProfile;
 
-/// The number of seeds to try. Each mutant must be rejected with at least one of them.
+/// The maximum number of seeds to try per mutant. At least one of these seeds must expose the mutant's flaw.
 const MAX_SEEDS: u64 = 20;
 
-/// The budget for shrinking a mutant's run (reducing it to a smaller run that still fails), in multiples of the
-/// original run's cost.
+/// The work that may be spent on shrinking a failing run, as a multiple of the cost of that run. *Shrinking* searches
+/// for a smaller run that still fails.
 const SHRINK_BUDGET: u64 = 20;
 
-/// A function that runs nodes under a fault profile.
+/// A function that simulates one node implementation with the given fault profile and seed.
 pub type Scenario = fn(FaultProfile, Seed) -> Run;
 
 /// A node implementation with one deliberate flaw.
 pub struct Mutant {
-    /// A description of the flaw that completes the sentence "Nodes that ...", such as "never answer".
+    /// A description of the flaw, such as "never answer". It completes the phrase "nodes that ...".
     pub flaw: &'static str,
     /// The network and the faults that expose the flaw.
     pub profile: FaultProfile,
     /// The anomaly that the checker must report.
     pub anomaly: &'static str,
+    /// The function that runs the mutant.
     pub run: Scenario,
 }
 
@@ -70,15 +72,16 @@ impl MutantSuite {
             .map(|profile| (self.run_correct_version)(profile, Seed(0)))
     }
 
-    /// Returns, for each mutant, how many seeds were tried before the checker reported the expected anomaly. If no seed
-    /// exposes the flaw, the entry is an error that lists the anomalies found instead. The result is cached.
+    /// Returns the number of seeds that it took to expose each mutant's flaw. A flaw is exposed when the checker
+    /// reports the expected anomaly. If no seed exposes a flaw, that mutant's entry is an error that lists the
+    /// anomalies found instead. The result is cached.
     pub fn seeds_needed(&self) -> &[Result<u64, String>] {
         self.seeds_needed
             .get_or_init(|| self.mutants.iter().map(Mutant::seeds_needed).collect())
     }
 
-    /// Shrinks each mutant's failing run, and returns the number of events in the explanation of the shrunk run. An
-    /// entry is `None` if the workload's checker accepts the run.
+    /// Returns, for each mutant, the number of events in the explanation (`story`) of its smallest failing run. An
+    /// entry is `None` if `smallest_failing_run` returns `None` for that mutant.
     pub fn shrunk_event_counts(&self) -> Vec<Option<usize>> {
         let runs = (0..self.mutants.len()).map(|index| self.smallest_failing_run(index));
         let event_counts = runs.map(|run| {
@@ -93,12 +96,13 @@ impl MutantSuite {
     }
 
     /// Shrinks the failing run of the mutant at `index`, and returns the smallest run that still fails. Returns `None`
-    /// if the workload's checker accepts the run.
+    /// if no seed exposes the flaw, or if the failure cannot be shrunk because the workload's own checker accepts the
+    /// run. For example, a run may fail only the general check that some operations succeed.
     ///
     /// # Panics
     ///
-    /// Panics if the correct version also fails in the shrunk scenario, because that would mean that no implementation
-    /// can pass the scenario.
+    /// Panics if the correct version also fails when its run is shrunk in the same way. The shrunk run would then fail
+    /// regardless of the flaw.
     pub fn smallest_failing_run(&self, index: usize) -> Option<Run> {
         let mutant = &self.mutants[index];
         let seed_count = self.seeds_needed()[index].as_ref().ok()?;
@@ -139,8 +143,7 @@ impl MutantSuite {
         );
     }
 
-    /// Asserts that the correct version passes with every combination of fault profile and seed that was tried for a
-    /// mutant.
+    /// Asserts that the correct version passes with each `(fault profile, seed)` pair that any mutant was run with.
     pub fn assert_correct_version_accepted(&self) {
         let mut tried_scenarios = BTreeSet::new();
         for (mutant, seed_count) in self.mutants.iter().zip(self.seeds_needed()) {
@@ -186,6 +189,7 @@ fn anomalies(run: &Run) -> BTreeSet<String> {
     if results.workload().verdict() != Verdict::Invalid {
         return names;
     }
+    // The workload's checker has rejected the run. Each of the next three checkers detects only one anomaly.
     if results.workload_as::<EchoAnalysis>().is_some() {
         names.insert("mismatch".to_owned());
     }

@@ -1,5 +1,5 @@
-//! Runs the mutants (deliberately broken nodes) to generate the table in the README, and checks that the README is up
-//! to date.
+//! Checks that the README's table of mutants (deliberately broken nodes) is up to date. The tests run the mutants to
+//! generate the expected table.
 
 use std::fmt::Write;
 
@@ -30,7 +30,8 @@ pub(crate) const ALL_SUITES: [&MutantSuite; 13] = [
     &crate::orders::SUITE,
 ];
 
-/// Returns the table rows. `last_column` supplies the final cell of each row.
+/// Returns the rows of the table, one per mutant. For each suite, `last_column` returns the last cell of every mutant's
+/// row.
 fn table_rows(last_column: impl Fn(&'static MutantSuite) -> Vec<String> + Sync) -> String {
     let mut table = String::new();
     let last_cells = std::thread::scope(|scope| {
@@ -41,6 +42,7 @@ fn table_rows(last_column: impl Fn(&'static MutantSuite) -> Vec<String> + Sync) 
         let workload = suite.workload.name();
         let file = workload.replace('-', "_");
         let mut first_cell = format!("[{workload}]({file}.rs)");
+        // For each mutant, `seeds_needed` gives the number of seeds that it took to expose the mutant's flaw.
         let outcomes = suite.seeds_needed().iter().zip(cells);
         for (mutant, (seed_count, last_cell)) in suite.mutants.iter().zip(outcomes) {
             let seed_count = seed_count
@@ -83,9 +85,14 @@ fn readme_lists_every_mutant_with_its_anomaly() {
     };
     let readme_rows: Vec<String> = readme_rows.filter_map(strip_last_column).collect();
     let expected: Vec<&str> = rows.lines().collect();
-    assert_eq!(readme_rows, expected, "see the comment above the table");
+    assert_eq!(
+        readme_rows, expected,
+        "the README is out of date; the comment above its table says how to update it"
+    );
 }
 
+/// Shrinks a failing run of each mutant to the smallest run that still fails. The table's last column counts the events
+/// in the explanation of that run.
 #[test]
 #[ignore = "shrinks a run of each mutant, for half a minute"]
 fn readme_event_counts_are_up_to_date() {

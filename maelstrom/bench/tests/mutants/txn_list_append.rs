@@ -1,7 +1,8 @@
-//! Broken list databases, each of which the txn-list-append checker must reject.
+//! Tests that the txn-list-append checker rejects broken databases, called *mutants*.
 //!
 //! Each mutant adds one bug to the same small database. The first node is the primary: it executes all transactions,
-//! and the other nodes forward their transactions to it. The bug-free database passes under the same faults.
+//! and the other nodes forward their transactions to it. The bug-free database must pass under the faults that each
+//! mutant is tested with.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,12 +21,14 @@ use crate::suite::{Mutant, MutantSuite};
 enum Bug {
     /// No bug.
     None,
-    /// Transactions read a snapshot, and the second writer of a key is aborted. This is snapshot isolation, which
-    /// allows write skew: two transactions can both commit although each reads a key that the other writes.
+    /// Transactions read from a snapshot. If two concurrent transactions write the same key, the later one is aborted.
+    /// This is snapshot isolation, which allows write skew: two transactions can both commit although each reads a key
+    /// that the other writes.
     WriteSkew,
-    /// Transactions read a snapshot, and the last writer wins.
+    /// Transactions read from a snapshot, and the last writer wins.
     LostUpdate,
-    /// A transaction is visible before it commits, and may then be rolled back with a definite error.
+    /// A transaction is visible before it commits. Some transactions are then rolled back, and the client gets a
+    /// definite error.
     DirtyRead,
     /// A transaction's writes are visible between its micro-operations.
     IntermediateRead,

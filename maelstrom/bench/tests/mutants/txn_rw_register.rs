@@ -1,8 +1,8 @@
-//! Mutants for the txn-rw-register workload. Each is a database with one flaw. The checker must report the matching
-//! anomaly at an isolation level that forbids the flaw.
+//! Tests that the txn-rw-register checker rejects broken databases, called *mutants*. Each mutant has one flaw, and is
+//! checked against an isolation level that forbids this flaw. The checker must report the expected anomaly.
 //!
-//! Each database must also pass at the strongest isolation level that it provides, which shows that it is not rejected
-//! for the wrong reason.
+//! Each mutant must also pass at the strongest isolation level that it really provides. This shows that the checker
+//! rejects the mutant only because of its flaw.
 
 mod databases;
 
@@ -84,7 +84,7 @@ trait Database: Default + 'static {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()>;
 }
 
-/// A micro-operation: `[f, key, value]`.
+/// A micro-operation: `[function, key, value]`, where the function is `r` (read) or `w` (write).
 type MicroOp = (Function, i64, Option<i64>);
 
 type Registers = BTreeMap<i64, i64>;
@@ -136,8 +136,8 @@ fn last_writes(txn: &[MicroOp]) -> Registers {
         .collect()
 }
 
-/// Executes a transaction without applying its writes, and returns the buffered writes. A read sees the transaction's
-/// own writes first, and otherwise calls `read`.
+/// Executes a transaction, but buffers its writes and returns them instead of applying them. A read returns the
+/// buffered value if the transaction has written the key. Otherwise the value comes from the `read` callback.
 fn execute_buffered(txn: &mut [MicroOp], mut read: impl FnMut(i64) -> Option<i64>) -> Registers {
     let mut writes = Registers::new();
     for (function, key, value) in txn {
@@ -171,7 +171,7 @@ fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }
 
-/// Shows that no mutant is rejected for the wrong reason.
+/// Shows that the checker rejects each mutant only because of its flaw.
 #[test]
 fn mutants_pass_at_their_actual_isolation_levels() {
     let assert_accepted = |run: fn(&str, FaultProfile, Seed) -> Run, level: &str| {

@@ -1,4 +1,5 @@
-//! Mutants for the unique-ids workload. Each is an ID generator with one flaw, and the checker must reject it.
+//! Mutants for the unique-ids workload. A *mutant* is an implementation with one deliberate flaw. The checker must
+//! reject every mutant.
 
 use std::cell::Cell;
 
@@ -16,19 +17,21 @@ use crate::suite::{Mutant, MutantSuite};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scheme {
-    /// The correct scheme: the node ID, a random number that is chosen whenever the node starts, and a counter.
+    /// The correct scheme. An ID combines the node's ID, its incarnation and a counter. The *incarnation* is a random
+    /// number that the node picks each time it starts.
     NodeIncarnationCount,
     /// Only the wall clock, in milliseconds.
     Clock,
-    /// The node ID, the wall clock, and a counter that restarts whenever the clock changes.
+    /// The node ID, the wall clock in milliseconds, and a counter that is reset whenever the millisecond changes.
     NodeClockCount,
     /// A random 20-bit number.
     FewRandomBits,
     /// Random numbers from a generator that gets the same seed after every restart.
     SameSeed,
-    /// A counter in lin-kv that is incremented without compare-and-set.
+    /// A shared counter in lin-kv. Nodes increment it with a read and a write, instead of a compare-and-set.
     SharedCounter,
-    /// The node ID and a counter. After a restart, the counter resumes from a possibly stale value in lww-kv.
+    /// The node ID and a counter. After a restart, the node reads its counter from lww-kv, which may return a stale
+    /// value.
     StaleCount,
 }
 
@@ -101,6 +104,8 @@ enum Request {
 
 struct IdGenerator {
     scheme: Scheme,
+    /// A random number that is picked at startup. The `SameSeed` scheme stores the node's index here instead, and uses
+    /// that index as its seed.
     incarnation: u64,
     count: Cell<u64>,
     /// The timestamp of the last ID, in milliseconds.
@@ -145,6 +150,7 @@ impl IdGenerator {
             Scheme::FewRandomBits => cx.rng().random_range(0..1_u32 << 20).to_string(),
             Scheme::SameSeed => {
                 let mut rng = ChaCha8Rng::seed_from_u64(self.incarnation);
+                // Skip the numbers that were already used. Each `u64` takes two 32-bit words of the stream.
                 rng.set_word_pos(u128::from(2 * self.next_count()));
                 rng.random::<u64>().to_string()
             }
@@ -191,7 +197,8 @@ fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) ->
 }
 
 fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
-    // Run for 30 s, because the clients of a killed node wait for a 5 s timeout before they send another request.
+    // The run is long because each kill stalls the node's clients. They wait for a 5 s timeout before they send another
+    // request.
     let load = Load::of(workload::UniqueIds)
         .rate(100.0)
         .time_limit(secs(30));

@@ -1,4 +1,4 @@
-//! Checks availability: the fraction of operations that ended `ok`.
+//! Checks availability, which is the fraction of operations that completed with `ok`.
 
 use std::str::FromStr;
 
@@ -11,9 +11,9 @@ use crate::history::{History, Kind};
 /// An availability requirement.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Availability {
-    /// Every operation ends `ok`.
+    /// Every operation must complete with `ok`.
     Total,
-    /// At least this fraction of operations, from 0 to 1, ends `ok`.
+    /// At least this fraction of the operations must complete with `ok`. The value is from 0 to 1.
     Fraction(f64),
 }
 
@@ -45,9 +45,9 @@ impl FromStr for Availability {
 pub struct AvailabilityAnalysis {
     /// The number of invoked operations, whether or not they completed.
     pub invoke_count: usize,
-    /// The number of operations that ended `ok`.
+    /// The number of operations that completed with `ok`.
     pub ok_count: usize,
-    /// The number of operations that ended `fail` or `info`.
+    /// The number of operations that completed with `fail` or `info`.
     pub failed_count: usize,
     /// The required availability, if any.
     pub required: Option<Availability>,
@@ -65,9 +65,9 @@ pub fn check(history: &History, required: Option<Availability>) -> AvailabilityA
 }
 
 impl AvailabilityAnalysis {
-    /// Returns the fraction of operations that ended `ok`, or 1 if there were no operations. The
-    /// result is an `f32`, because Maelstrom compares the fraction with the requirement in single
-    /// precision.
+    /// Returns the fraction of operations that completed with `ok`, or 1 if there were no
+    /// operations. The result is an `f32`, because Maelstrom compares the fraction with the
+    /// requirement in single precision.
     pub fn ok_fraction(&self) -> f32 {
         match self.invoke_count {
             0 => 1.0,
@@ -85,9 +85,9 @@ impl Analysis for AvailabilityAnalysis {
         })
     }
 
-    /// Returns whether total availability is required and an operation has failed. An unfinished
-    /// run cannot prove that any other requirement is violated, because later operations could
-    /// still raise the fraction.
+    /// Returns whether the requirement is violated no matter how the run would have continued. That
+    /// is the case only if the requirement is `Total` and an operation has failed. With a
+    /// `Fraction` requirement, later operations could still raise the fraction.
     fn proves_anomaly(&self) -> bool {
         self.required == Some(Availability::Total) && self.failed_count > 0
     }
@@ -121,8 +121,8 @@ mod tests {
     use super::*;
     use crate::check::tests::{history, value};
 
-    /// Checks a history in which three of four operations end `ok`. The operation of process 1
-    /// never completes.
+    /// Checks a history in which three of four operations complete with `ok`. The remaining
+    /// operation, by process 1, never completes.
     fn check_three_of_four_ok(required: Option<&str>) -> AvailabilityAnalysis {
         let history = history(
             "0 invoke read nil

@@ -4,20 +4,21 @@
 use super::Finding;
 use crate::edn::Value;
 
-/// The general category of an anomaly, independent of the checker's name for it.
+/// The general category of an anomaly. Each checker has its own names for anomalies, but all
+/// checkers share these categories.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Flaw {
-    /// Data that had been acknowledged or observed is missing.
+    /// Data is missing, although it was acknowledged or observed earlier.
     Lost,
-    /// A read returned a value that was not current: the value had already been replaced, or had
-    /// not been set yet.
+    /// A read returned a value that was not current. Either the value had already been replaced, or
+    /// it was only written after the read.
     Stale,
     /// A value that must be unique appears several times.
     Duplicated,
     /// The same values were observed in different orders.
     Disordered,
-    /// Several operations replaced the same old value, so they overwrote each other's updates.
+    /// Several updates were based on the same old value, so they overwrote each other.
     Overwritten,
     /// The dependencies between operations form a cycle.
     Cycle,
@@ -25,7 +26,7 @@ pub enum Flaw {
     Gap,
     /// Two nodes were leader at the same time.
     TwoLeaders,
-    /// A total differs from the sum of the operations.
+    /// A total, such as a counter's value, differs from the sum of the amounts in the operations.
     Balance,
     /// The anomaly fits none of the other categories.
     #[default]
@@ -66,7 +67,7 @@ impl Contradiction {
         }
     }
 
-    /// Sets the category, and the affected key and values.
+    /// Sets the category of the anomaly, and the key and values that the anomaly is about.
     pub fn about(self, flaw: Flaw, key: Option<Value>, values: Vec<Value>) -> Contradiction {
         Contradiction {
             flaw,

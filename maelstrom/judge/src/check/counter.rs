@@ -1,24 +1,26 @@
-//! Checks counters: every final read (a read at the end of the run) must equal the sum of all adds.
+//! Checks that a counter's final reads (the reads at the end of a run) are consistent with the
+//! `add` operations.
 //!
-//! An add that ended `ok` is *certain* to have taken effect, and a failed add had no effect. An add
-//! with an unknown outcome is *uncertain*. A final read must return the sum of the certain adds
-//! plus the sum of any subset of the uncertain adds. Earlier reads are not checked, because an
-//! eventually consistent counter may return stale values.
+//! An add that completed with `ok` is *certain*: it definitely took effect. A failed add had no
+//! effect. An add with an unknown outcome is *uncertain*. A final read must return the sum of the
+//! certain adds plus the sum of any subset of the uncertain adds. Earlier reads are not checked,
+//! because an eventually consistent counter may return stale values.
 
 use super::findings::indented;
 use super::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The values that a final read may return are stored as disjoint ranges, and this is the maximum
-/// number of ranges. If more are needed, the verdict is unknown. Each uncertain add can double the
-/// number of ranges, but only if the deltas are so far apart that the ranges do not merge.
+/// The maximum number of disjoint ranges in the set of acceptable values (the values that a final
+/// read may return). If the set needs more ranges, the verdict is unknown. In the worst case, each
+/// uncertain add doubles the number of ranges. That happens if the deltas are so far apart that no
+/// ranges merge.
 const RANGES_MAX: usize = 1 << 18;
 
-/// The maximum number of wrong reads, and of acceptable ranges, that an explanation lists.
+/// An explanation lists at most this many wrong reads, and at most this many acceptable ranges.
 const MAX_EXPLAINED: usize = 8;
 
-/// The final reads of a run and their acceptable values.
+/// The result of checking a counter: the final reads, and the values that they may return.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CounterAnalysis {
@@ -26,8 +28,8 @@ pub struct CounterAnalysis {
     pub certain: i128,
     /// The number of adds that may or may not have happened.
     pub uncertain_count: usize,
-    /// The acceptable values as maximal closed ranges in ascending order, or `None` if there would
-    /// be more than `RANGES_MAX` ranges.
+    /// The acceptable values, as inclusive ranges in ascending order. Adjacent ranges are merged.
+    /// The field is `None` if more than `RANGES_MAX` ranges would be needed.
     pub acceptable: Option<Vec<(i128, i128)>>,
     /// Every final read that completed.
     pub final_reads: Vec<Operation>,
@@ -71,11 +73,13 @@ pub fn check(history: &History) -> CounterAnalysis {
     }
 }
 
-/// Returns all sums of `base` and a subset of `deltas`, as maximal closed ranges in ascending
-/// order. Returns `None` if there are more than [`RANGES_MAX`] ranges.
+/// Returns every value that can be formed by adding a subset of `deltas` to `base`. The result is a
+/// list of inclusive ranges in ascending order, with adjacent ranges merged. Returns `None` if
+/// there are more than [`RANGES_MAX`] ranges.
 ///
-/// Equal deltas are added in groups of 1, 2, 4, … plus a remainder. Subsets of these groups yield
-/// the same sums as subsets of the deltas, so *k* equal deltas take only log *k* steps.
+/// Equal deltas are combined into groups of size 1, 2, 4 and so on, plus one group for the
+/// remainder. Subsets of these groups yield the same sums as subsets of the individual deltas, so
+/// *k* equal deltas take only log *k* steps.
 fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     let mut deltas: Vec<i128> = deltas.iter().copied().filter(|delta| *delta != 0).collect();
     // Small deltas go first because they fill gaps, which keeps the number of ranges low.
@@ -101,7 +105,7 @@ fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     Some(ranges)
 }
 
-/// Returns the union of two ascending lists of ranges, and merges adjacent ranges.
+/// Returns the union of two ascending lists of ranges. Adjacent and overlapping ranges are merged.
 fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
     let mut merged: Vec<(i128, i128)> = Vec::with_capacity(a.len() + b.len());
     let (mut a, mut b) = (a.iter().copied().peekable(), b.into_iter().peekable());
@@ -121,7 +125,7 @@ fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
     }
 }
 
-/// Returns whether `n` is in one of the ascending, closed `ranges`.
+/// Returns whether `n` is in one of the `ranges`, which must be inclusive and in ascending order.
 fn contains(ranges: &[(i128, i128)], n: i128) -> bool {
     let end = ranges.partition_point(|(lo, _)| *lo <= n);
     end > 0 && n <= ranges[end - 1].1
@@ -139,8 +143,8 @@ impl Analysis for CounterAnalysis {
         }
     }
 
-    // A wrong read is conclusive, because only final reads are checked, and they start after every
-    // add has completed.
+    // A wrong read always proves an anomaly. The read cannot have raced with an add, because final
+    // reads start only after every add has completed.
     fn proves_anomaly(&self) -> bool {
         self.verdict() == Verdict::Invalid
     }
@@ -223,8 +227,8 @@ mod tests {
     use super::*;
     use crate::check::tests::{history, value};
 
-    /// Checks a history with a certain add of 5, an uncertain add of 3, a failed add, and a final
-    /// read that returns `read`.
+    /// Checks a history with three adds: 5 (certain), 3 (uncertain) and 100 (failed). The history
+    /// ends with a final read that returns `read`.
     fn check_final_read(read: &str) -> CounterAnalysis {
         check(&history(&format!(
             "0 invoke add 5

@@ -1,5 +1,5 @@
-//! Groups operations by the class of their exception. An operation has an exception if it ended
-//! unexpectedly, for example with a malformed reply.
+//! Groups operations by exception class, as Jepsen does. The history records an *exception* for an
+//! operation that ended unexpectedly, for example with a malformed reply.
 //!
 //! Exceptions are informational and never make a run invalid.
 

@@ -1,4 +1,4 @@
-//! Helpers that checkers use to build findings. A finding describes one kind of anomaly, with
+//! Helpers that checkers use to build findings. A finding describes one kind of anomaly, and gives
 //! examples of it.
 
 use super::{Contradiction, Finding};
@@ -31,8 +31,8 @@ impl Example {
     }
 }
 
-/// The maximum number of examples per anomaly that are also kept in structured form, as a
-/// `Contradiction`.
+/// The maximum number of examples per finding that are stored as `Contradiction`s. A
+/// `Contradiction` is an example in the structured form that reports use.
 const CONTRADICTIONS_MAX: usize = 20;
 
 /// The findings of a checker, most important first.
@@ -43,8 +43,8 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Adds an anomaly with its examples. `meaning` explains the anomaly's name in complete
-    /// sentences. Does nothing if there are no examples.
+    /// Adds an anomaly with its examples. `anomaly` is the name of the anomaly, and `meaning`
+    /// defines it in complete sentences. Does nothing if there are no examples.
     pub fn add(&mut self, anomaly: &str, meaning: &str, examples: Vec<Example>) {
         if examples.is_empty() {
             return;
@@ -61,7 +61,7 @@ impl Findings {
     }
 
     /// Adds a finding that lists the malformed replies. A reply that violates the protocol is an
-    /// anomaly regardless of the other operations.
+    /// anomaly by itself, whatever the rest of the history contains.
     pub fn add_malformed_replies(&mut self, history: &History) {
         let malformed = history.clients().filter(|op| op.exception.is_some());
         let examples = malformed.map(|op| {
@@ -99,8 +99,8 @@ impl Findings {
     }
 }
 
-/// Formats the first `max_lines` of `lines`, each indented on a new line. If there are more, a last
-/// line gives the number omitted.
+/// Formats `lines` as an indented list. Each item begins with a newline. If there are more than
+/// `max_lines` items, the rest are replaced by one line that says how many were omitted.
 #[doc(hidden)]
 pub fn indented(
     lines: impl ExactSizeIterator<Item = impl std::fmt::Display>,
@@ -115,14 +115,14 @@ pub fn indented(
     text
 }
 
-/// Returns whether any finding has an anomaly name that is not in `excluded`. Callers use this to
-/// ignore anomalies that are conclusive only after the run has finished.
+/// Returns whether `findings` contains an anomaly other than those named in `excluded`. Callers use
+/// this for interrupted runs, to ignore the anomalies that only a complete run can prove.
 pub fn has_other_than(findings: &[Finding], excluded: &[&str]) -> bool {
     let mut names = findings.iter().map(|finding| &*finding.anomaly);
     names.any(|name| !excluded.contains(&name))
 }
 
-/// Converts findings to EDN for a results map.
+/// Converts findings to EDN, for inclusion in a checker's results.
 pub fn to_edn(findings: &[Finding]) -> Value {
     Value::vector(findings.iter().map(|finding| {
         Value::map([

@@ -2,8 +2,8 @@
 //!
 //! Each checker is a function from a [`History`] to its own analysis type. An analysis provides a
 //! [`Verdict`], a results map (the checker's part of Maelstrom's `results.edn`), and an
-//! explanation. A verdict other than `valid` comes with the smallest part of the history that
-//! justifies it.
+//! explanation. If the verdict is not `valid`, the analysis also cites the smallest part of the
+//! history that justifies the verdict.
 
 pub mod availability;
 mod contradiction;
@@ -34,9 +34,11 @@ pub use availability::Availability;
 pub use contradiction::{Contradiction, Flaw};
 pub use references::cite;
 
-/// A key in a results map. If the verdict is `unknown` only because Maelstrom's checker would crash
-/// on the history, Eddy stores its own verdict under this key. The value is `true` if Eddy's
-/// checker found the history valid.
+/// The key under which a results map stores Eddy's own verdict, as a boolean.
+///
+/// Maelstrom's checker crashes on some histories that Eddy, our test harness, can check. To match
+/// Maelstrom, Eddy reports the verdict `unknown` for such a history. It then adds this key, whose
+/// value is `true` if Eddy found the history valid.
 pub const VALID_IN_EDDY: &str = "valid-in-eddy?";
 
 /// The outcome of a check. Verdicts are ordered by severity (valid, unknown, invalid), so the
@@ -62,7 +64,8 @@ impl Verdict {
         }
     }
 
-    /// Returns the verdict under `:valid?` in a results map. A map without that key is valid.
+    /// Reads the verdict from the `:valid?` key of a results map. Returns `Valid` if the key is
+    /// missing.
     pub fn of_results(results: &Value) -> Verdict {
         match results.get("valid?") {
             None | Some(Value::Bool(true)) => Verdict::Valid,
@@ -71,7 +74,7 @@ impl Verdict {
         }
     }
 
-    /// Returns the value for `:valid?`: `true`, `:unknown` or `false`.
+    /// Returns the verdict as a value for the `:valid?` key: `true`, `:unknown` or `false`.
     pub fn to_edn(self) -> Value {
         match self {
             Verdict::Valid => Value::Bool(true),
@@ -110,13 +113,15 @@ pub trait Analysis: Any + Debug {
     /// Returns the verdict.
     fn verdict(&self) -> Verdict;
 
-    /// Returns the results map with Maelstrom's keys, including `:valid?`.
+    /// Returns the results map. It has the same keys as in Maelstrom, including `:valid?`.
     fn to_edn(&self) -> Value;
 
     /// Returns whether the history proves an anomaly, no matter how the run would have continued.
-    /// This decides the verdict of an interrupted run. For example, a value that is missing at the
-    /// end proves nothing, because the value may still have been in flight. A read of a value that
-    /// was never written does prove an anomaly.
+    /// The verdict of an interrupted run depends on this method.
+    ///
+    /// For example, a value that is missing at the end of an interrupted run proves nothing,
+    /// because the value may still have been in flight. A read of a value that was never written
+    /// does prove an anomaly.
     fn proves_anomaly(&self) -> bool {
         false
     }
@@ -126,8 +131,9 @@ pub trait Analysis: Any + Debug {
         Vec::new()
     }
 
-    /// Returns the counterexamples in structured form. Reports list them and use them as the
-    /// starting point of root-cause analysis. By default, there is one counterexample per finding.
+    /// Returns the contradictions. A *contradiction* is a structured counterexample: a set of
+    /// operations whose results contradict each other. Reports list the contradictions, and start
+    /// their root-cause analysis from them. By default, there is one contradiction per finding.
     fn contradictions(&self) -> Vec<Contradiction> {
         let findings = self.findings().into_iter();
         findings.map(Contradiction::from).collect()
@@ -144,8 +150,8 @@ pub trait Analysis: Any + Debug {
         (!texts.is_empty()).then(|| texts.join("\n"))
     }
 
-    /// Returns notes for the user that apply regardless of the verdict. Each is a complete sentence
-    /// without a final period.
+    /// Returns notes for the user that apply regardless of the verdict. Each note is one sentence,
+    /// with the final period left off.
     fn remarks(&self) -> Vec<String> {
         Vec::new()
     }
@@ -156,8 +162,8 @@ pub trait Analysis: Any + Debug {
         Vec::new()
     }
 
-    /// Returns the run's metrics (each is a `Figure`). Result tables show them, and test suites can
-    /// set targets for them.
+    /// Returns the run's metrics, which this API calls *figures*. Result tables show them, and test
+    /// suites can set targets for them.
     fn figures(&self) -> Vec<Figure> {
         Vec::new()
     }
@@ -221,13 +227,13 @@ impl Figure {
     }
 }
 
-/// A failure of a checker itself. The failed checker's verdict is `unknown`, not `invalid`.
+/// An internal error in a checker. The failed checker's verdict is `unknown`, not `invalid`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckerError {
-    /// The reason for the failure.
+    /// The reason for the error.
     pub message: String,
-    /// Whether the run's verdict is `unknown` even if another checker found an anomaly. Such an
-    /// error aborts the whole analysis, as a failed assertion in Jepsen's analysis does.
+    /// Whether the run's verdict is `unknown` even if another checker found an anomaly. A fatal
+    /// error aborts the whole analysis, just as a failed assertion does in Jepsen.
     pub fatal: bool,
 }
 

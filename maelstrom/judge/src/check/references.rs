@@ -1,11 +1,13 @@
 //! Formats references to operations, processes and times, and finds such references in text.
 //!
-//! Checkers write plain sentences with [`cite`] and [`cite_without_process`]. To turn the references into links, a
-//! report splits each sentence with [`parts`]. No other code parses these sentences.
+//! Checkers use [`cite`] and [`cite_without_process`] to refer to operations in their plain-text
+//! explanations. [`parts`] splits such a sentence, for example so that the HTML report can turn the
+//! references into links. No other code parses these sentences.
 
 use crate::history::Operation;
 
-/// Formats a reference to an operation and its process: `process 3 at 1.667 s (operation 199)`.
+/// Formats a reference to an operation and its process, such as
+/// `process 3 at 1.667 s (operation 199)`.
 pub fn cite(operation: &Operation) -> String {
     format!(
         "process {} at {:.3} s (operation {})",
@@ -15,8 +17,7 @@ pub fn cite(operation: &Operation) -> String {
     )
 }
 
-/// Formats a reference to an operation like [`cite`], but without the process:
-/// `operation 17 at 3.214 s`.
+/// Like [`cite`], but omits the process. An example is `operation 17 at 3.214 s`.
 pub fn cite_without_process(operation: &Operation) -> String {
     format!(
         "operation {} at {:.3} s",
@@ -31,7 +32,7 @@ pub fn place(operation: &Operation) -> String {
     cite_without_process(operation)
 }
 
-/// A token of a sentence. Concatenating the text of all parts reproduces the sentence.
+/// A part (token) of a sentence. Concatenating the text of all parts reproduces the sentence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part<'t> {
     /// Text that is never a reference, such as spaces and punctuation.
@@ -42,7 +43,7 @@ pub enum Part<'t> {
     Process(&'t str),
     /// The index of an operation.
     Operation(&'t str),
-    /// Any other word. The caller can check whether it is the name of a node.
+    /// Any other word. The word may be a node's name, but only the caller can tell.
     Word(&'t str),
     /// A time in seconds, without its unit.
     Time(&'t str),
@@ -89,7 +90,8 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
     parts
 }
 
-/// Returns whether `word` is a decimal fraction and `rest` starts with the unit `s`.
+/// Returns whether `word` is a number with a decimal point, and the text after it (`rest`) starts
+/// with the unit `s`.
 fn is_time(word: &str, rest: &str) -> bool {
     let is_number = word.contains('.') && word.chars().all(|c| c.is_ascii_digit() || c == '.');
     let after_unit = rest.strip_prefix(" s");

@@ -1,24 +1,26 @@
 //! Checks grow-only sets: every added element must eventually be visible to all reads.
 //!
-//! Every read returns the whole set, so each read either contains an element or misses it. An
-//! element is *known* from its first acknowledgement or its first appearance in a read. For each
-//! element, the checker finds the last read that contained the element and the last read that
-//! missed it, in invocation order:
+//! Every read returns the whole set, so each read either contains an element or *misses* it. An
+//! element becomes *known* when its add is acknowledged or when a read first contains it, whichever
+//! happens first. The checker orders the reads by invocation. For each element, it compares the
+//! last read that contained the element with the last read that missed it:
 //!
 //! - If the read that contained the element is later, the element is *stable*. Its *stable latency*
-//!   is the time from when it became known until the last read that missed it.
-//! - If the read that missed the element is later, and began after the element was known, the
+//!   starts when the element became known, and ends at the last read that missed it.
+//! - If the read that missed the element is later, and began after the element became known, the
 //!   element is *lost*.
 //!
-//! Those are the rules of Jepsen's `set-full` checker. A run ends with a final phase, in which
-//! every client reads once after the cluster has recovered. Because Jepsen's rules consider only
-//! the last reads, they detect that a node is missing elements only if that node's final read
-//! begins after all the others. This checker therefore adds one rule: if an element was known when
-//! the final phase began, every final read must contain it. Otherwise, the element is lost. A
-//! history without final reads gets the same verdict as in Jepsen.
+//! Those are the rules of Jepsen's `set-full` checker. They have a blind spot in the run's *final
+//! phase*, in which every client reads once after the cluster has recovered. If one node lacks an
+//! element, the rules notice only if that node's final read happens to begin last.
 //!
-//! The broadcast and g-set workloads both use this checker. Its running time is linear in the
-//! number of elements and the total length of all reads, apart from sorting the elements.
+//! This checker therefore adds one rule: an element is also lost if it was known when the final
+//! phase began and any final read misses it. A history without final reads gets the same verdict as
+//! in Jepsen.
+//!
+//! The broadcast and g-set workloads both use this checker. The checker sorts the elements once.
+//! The rest of its running time is linear in the number of elements plus the total length of all
+//! reads.
 
 mod elements;
 mod missing;
@@ -43,22 +45,23 @@ const WORST_STALE_MAX: usize = 8;
 /// The outcome for one element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The last read contains the element, and the element is not lost.
+    /// The last read contains the element, and so does every final read that is required to contain
+    /// it.
     Stable,
-    /// The element was known, but the last read or any read of the final phase missed it.
+    /// The element was known, but was then missed by the last read or by a read in the final phase.
     Lost,
-    /// The element is neither stable nor lost: no read was required to contain it, and the last
-    /// read missed it.
+    /// The element is neither stable nor lost. The last read missed it, but no read was required to
+    /// contain it.
     NeverRead,
 }
 
-/// A stable element that a read missed although the element was already known.
+/// A stable element that was already known when some read missed it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct StaleElement {
     /// The element.
     pub element: Value,
-    /// The time from when the element became known until the last read that missed it.
+    /// How long the element had been known when the last read that missed it began.
     pub stable_latency: Duration,
     /// The operation that made the element known: its add, or the first read that contained it.
     pub known: Operation,
@@ -66,14 +69,14 @@ pub struct StaleElement {
     pub last_absent: Operation,
 }
 
-/// A known element that the last read or any read of the final phase missed.
+/// A known element that was missed by the last read or by a read in the final phase.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct LostElement {
     /// The element.
     pub element: Value,
-    /// The index of the completion that made the element known: its add, or the first read that
-    /// contained it.
+    /// The completion index of the operation that made the element known. That operation is the
+    /// element's add, or the first read that contained the element.
     pub known: usize,
     /// The completion index of the last read that contained the element, or `None` if no read did.
     pub last_present: Option<usize>,
@@ -89,20 +92,21 @@ pub struct SetAnalysis {
     pub attempt_count: usize,
     /// The number of stable elements.
     pub stable_count: usize,
-    /// The lost elements in ascending order. Any lost element makes the run invalid.
+    /// The lost elements, sorted by value. Any lost element makes the run invalid.
     pub lost: Vec<Value>,
-    /// The same elements as in `lost`, each with the operations that prove the loss, in the order
-    /// in which they became known.
+    /// The same elements as in `lost`, but sorted by when they became known. Each element comes
+    /// with the operations that prove its loss.
     pub lost_elements: Vec<LostElement>,
-    /// The elements that are neither stable nor lost, in ascending order.
+    /// The elements that are neither stable nor lost, sorted by value.
     pub never_read: Vec<Value>,
-    /// The stable elements with a latency above zero, in ascending order.
+    /// The *stale* elements, sorted by value. An element is stale if its stable latency is above
+    /// zero.
     pub stale: Vec<Value>,
-    /// The stale elements with the highest latencies, in descending order of latency and then of
-    /// value.
+    /// The stale elements with the highest stable latencies, highest first. Among equal latencies,
+    /// the greater value comes first.
     pub worst_stale: Vec<StaleElement>,
-    /// The elements that appeared several times in one read, each with its highest number of
-    /// copies.
+    /// The elements that appeared several times in one read. Each element comes with the highest
+    /// number of times that it appeared in a single read.
     pub repeated: Vec<(Value, usize)>,
     stable_latencies: Vec<Duration>,
     /// The upper bounds on the stable latencies, in ascending order. See `stable_latency_bound`.
@@ -113,28 +117,31 @@ pub struct SetAnalysis {
 }
 
 impl SetAnalysis {
-    /// Returns the `q`-quantile (0 to 1) of the stable latencies, including zeros. Returns `None`
-    /// if no element is stable.
+    /// Returns the `q`-quantile (0 to 1) of the stable latencies, including latencies of zero.
+    /// Returns `None` if no element is stable.
     pub fn stable_latency(&self, q: f64) -> Option<Duration> {
         quantile(&self.stable_latencies, q)
     }
 
-    /// Returns the `q`-quantile (0 to 1) of the upper bounds on the stable latencies. An element's
-    /// bound is the time from when it became known until the completion of the first read that
-    /// began after its last miss. The true convergence time lies between the stable latency and
-    /// this bound, so a wide gap means that reads were infrequent.
+    /// Returns the `q`-quantile (0 to 1) of the upper bounds on the stable latencies.
+    ///
+    /// An element's stable latency ends at the last read that missed the element. Its bound is
+    /// measured from the same start, but ends when the next read (in invocation order) completes.
+    /// The true convergence time lies between the stable latency and this bound, so a wide gap
+    /// means that reads were infrequent.
     pub fn stable_latency_bound(&self, q: f64) -> Option<Duration> {
         quantile(&self.stable_bounds, q)
     }
 
-    /// Returns the `q`-quantile (0 to 1) of how long lost elements remained readable.
+    /// Returns the `q`-quantile (0 to 1) of the time for which each lost element remained readable
+    /// after it became known. Returns `None` if no element is lost.
     pub fn lost_latency(&self, q: f64) -> Option<Duration> {
         quantile(&self.lost_latencies, q)
     }
 }
 
-/// Checks a set history. `add_function` is the name (the `f` field) of the operations that add an
-/// element, such as `broadcast`.
+/// Checks a set history. `add_function` is the name (the `f` field) of the operation that adds an
+/// element. For example, the broadcast workload passes `"broadcast"`.
 pub fn check(history: &History, add_function: &str) -> SetAnalysis {
     check_with_nodes(history, add_function, &|_| None)
 }
@@ -175,7 +182,8 @@ pub fn check_with_nodes(
 
 impl Element<'_> {
     fn outcome(&self) -> Outcome {
-        // `None` means that there is no such read, and compares less than any index.
+        // `last_present`, `last_absent` and `known` are optional history indices. `None` compares
+        // less than any index.
         if self.is_missed_at_end {
             Outcome::Lost
         } else if self.last_present > self.last_absent {
@@ -187,8 +195,9 @@ impl Element<'_> {
         }
     }
 
-    /// Returns the time from when the element became known until just after `read` began. Returns
-    /// zero if `read` is `None` or began before the element became known.
+    /// Returns how long the element had been known when `read` began, plus 1 ns. `read` is the
+    /// history index of a read's invocation. Returns zero if `read` is `None` or began before the
+    /// element became known.
     fn latency(&self, history: &History, read: Option<usize>) -> Duration {
         let time = |index: Option<usize>| index.and_then(|i| history.get(i)).map(|op| op.time);
         let end = time(read).map_or(Duration::ZERO, |time| time + Duration::from_nanos(1));

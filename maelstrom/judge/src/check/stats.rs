@@ -1,8 +1,8 @@
 //! Counts operations by function and outcome.
 //!
-//! An operation's function is its `f` field, such as `read`. If no call of a function ended `ok`,
-//! that function was never tested. This makes the run invalid, even if the workload's own checker
-//! found no anomaly.
+//! An operation's *function* is its `f` field, such as `read`. If no operation with a given
+//! function succeeded, that function was never tested. The run is then invalid, even if the
+//! workload's own checker found no anomaly.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,8 @@ use super::{Analysis, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Kind};
 
-/// The functions that never end `ok` by design, because they crash a client or are only
-/// informational.
+/// The functions that are not expected to succeed. `crash` deliberately crashes a client, and
+/// `debug-topic-partitions` is only informational.
 pub const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 
 /// The number of completed operations with each outcome.
@@ -62,9 +62,10 @@ pub struct StatsAnalysis {
     pub overall: Counts,
     /// The counts for each function.
     pub by_f: BTreeMap<String, Counts>,
-    /// The first error of each function.
+    /// For each function, the first error that one of its operations returned.
     errors: BTreeMap<String, Value>,
-    /// Whether a single successful operation, of any function, makes the run valid.
+    /// If true, the run is valid as soon as one operation succeeds. If false, each function needs a
+    /// successful operation.
     accepts_any_success: bool,
 }
 
@@ -87,8 +88,8 @@ pub fn check(history: &History) -> StatsAnalysis {
 }
 
 impl StatsAnalysis {
-    /// Relaxes the check to require only one successful operation of any function. Use this if the
-    /// injected faults make even a correct cluster unavailable most of the time.
+    /// Relaxes the check, so that one successful operation in the whole run is enough. Use this
+    /// method if the injected faults make even a correct cluster unavailable most of the time.
     pub fn accepting_any_success(self) -> StatsAnalysis {
         StatsAnalysis {
             accepts_any_success: true,
@@ -96,7 +97,7 @@ impl StatsAnalysis {
         }
     }
 
-    /// Returns the functions that should have ended `ok` at least once but never did.
+    /// Returns the functions that were required to succeed at least once but never did.
     fn functions_without_success(&self) -> impl Iterator<Item = (&str, &Counts)> {
         let is_exempt = self.accepts_any_success && self.overall.ok > 0;
         self.by_f
@@ -114,8 +115,8 @@ impl Analysis for StatsAnalysis {
 
     fn to_edn(&self) -> Value {
         let by_f = self.by_f.iter().map(|(f, counts)| {
-            // A function without a success is always reported as invalid here. `NEVER_OK` and
-            // `accepts_any_success` affect only the overall verdict.
+            // A function without a successful operation is always marked invalid in `by-f`.
+            // `NEVER_OK` and `accepts_any_success` affect only the overall verdict.
             let verdict = Verdict::from_valid(counts.ok > 0);
             (Value::keyword(f), Value::map(counts.entries(verdict)))
         });

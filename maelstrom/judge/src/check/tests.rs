@@ -1,4 +1,4 @@
-//! Shared helpers for the tests of the checkers.
+//! Helpers that the checker tests share.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -14,8 +14,8 @@ pub(crate) fn deterministic() -> ProptestConfig {
     }
 }
 
-/// Returns the number of random histories to test: the value of the environment variable
-/// `ORACLE_CASES` if it is set, and `default` otherwise.
+/// Returns how many random histories a test should generate. The environment variable
+/// `ORACLE_CASES` overrides `default`.
 pub(crate) fn cases(default: u64) -> u64 {
     std::env::var("ORACLE_CASES").map_or(default, |text| {
         text.parse().expect("ORACLE_CASES is a number")

@@ -2,8 +2,8 @@
 
 use super::{Float, Value};
 
-/// Parses `nil`, `true` and `false` in any letter case, and also accepts `null` and `none`. Any
-/// other token is a symbol.
+/// Parses `nil`, `true` and `false`, ignoring case. `null` and `none` are accepted as synonyms for `nil`. Any other
+/// token is parsed as a symbol.
 pub(super) fn parse_lenient_constant(token: &str) -> Value {
     match token.to_lowercase().as_str() {
         "nil" | "null" | "none" => Value::Nil,
@@ -13,7 +13,7 @@ pub(super) fn parse_lenient_constant(token: &str) -> Value {
     }
 }
 
-/// Returns whether a token starts with a digit, after any sign.
+/// Returns whether a token starts with a digit, ignoring any leading `+` or `-`.
 pub(super) fn looks_numeric(token: &str) -> bool {
     token
         .trim_start_matches(['+', '-'])
@@ -44,8 +44,10 @@ pub(super) fn parse_number(token: &str) -> Option<Value> {
     digits.parse().ok().map(|x| Value::Float(Float(x)))
 }
 
-/// Parses an exact decimal such as `0.1M`, given without its suffix `M`. The result is a symbol without trailing zeros,
-/// so that `0.10M` equals `0.1M`, and neither equals a float.
+/// Parses an exact decimal such as `0.1M`. The caller has already removed the suffix `M`.
+///
+/// The decimal is represented as a symbol, so that it never equals a float. Trailing zeros are removed, so that `0.10M`
+/// equals `0.1M`.
 fn parse_exact_decimal(decimal: &str) -> Option<Value> {
     decimal.parse::<f64>().ok()?;
     let normalized = if decimal.contains('.') && !decimal.contains(['e', 'E']) {

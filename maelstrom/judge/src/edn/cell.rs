@@ -11,7 +11,7 @@ use foldhash::HashMap;
 
 use super::{Float, Value};
 
-/// A handle to a value, which is valid only with the [`Cells`] arena that created it. Equal cells always represent
+/// A handle to a value. A cell is valid only with the [`Cells`] arena that created it. Equal cells always represent
 /// equal values. However, two equal lists can have different cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Cell(u64);
@@ -27,8 +27,8 @@ const VECTOR: u64 = 5;
 const LIST: u64 = 6;
 const FULL_VALUE: u64 = 7;
 
-/// The payload of a list holds its start index and its length, and the length takes this many bits. A list whose length
-/// does not fit is stored as a full value.
+/// The number of payload bits that hold a list's length. The remaining payload bits hold the list's start index. A list
+/// whose length does not fit is stored as a full value.
 const LENGTH_BITS: u32 = 21;
 
 impl Cell {
@@ -53,7 +53,7 @@ impl Cell {
         (self.tag() == INT).then_some(self.0 as i64 >> TAG_BITS)
     }
 
-    /// Returns the raw representation, which is unique to this cell.
+    /// Returns the cell's raw bits. Different cells always have different bits.
     pub fn bits(self) -> u64 {
         self.0
     }
@@ -114,7 +114,7 @@ impl Cells {
         !self.full_values.is_empty()
     }
 
-    /// Returns whether the arena contains the name `text`, either as an interned string or as a key of a stored map.
+    /// Returns whether `text` occurs in the arena, either as an interned string or as a key in a stored map.
     pub fn has_name(&self, text: &str) -> bool {
         fn has_key(value: &Value, text: &str) -> bool {
             let mut fields = value.as_map().into_iter().flatten();
@@ -177,8 +177,8 @@ impl Cells {
         }
     }
 
-    /// Returns the cell for `value` without storing anything, or `None` if the arena has no such cell. Lists, symbols
-    /// and `nil` are not supported.
+    /// Returns the cell for `value` without storing anything, or `None` if the arena has no such cell. This method
+    /// cannot look up lists, symbols or `nil`.
     pub fn find(&self, value: &Value) -> Option<Cell> {
         let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_ids.get(text)?).into()));
         match value {
@@ -233,7 +233,8 @@ impl Cells {
         matches!(cell.tag(), STR | KEYWORD | SYMBOL).then(|| &*self.texts[cell.payload()])
     }
 
-    /// Returns the cell's value as an integer. Also accepts whole-number floats and numeric strings.
+    /// Converts the cell's value to an integer. Unlike `Cell::as_int`, this also accepts whole-number floats and
+    /// numeric strings.
     pub fn as_integer(&self, cell: Cell) -> Option<i64> {
         let text = self.as_name(cell).map(str::trim);
         let text = || text?.trim_start_matches(':').parse().ok();
@@ -264,8 +265,8 @@ impl Cells {
         self.elements.truncate(length);
     }
 
-    /// Copies all values from the arena `source` into this one. Returns the mapping from their old cells to their new
-    /// cells.
+    /// Copies all values from the arena `source` into this arena. Returns a mapping that translates the cells of
+    /// `source` into cells of this arena.
     pub fn append(&mut self, source: &Cells) -> CellMapping {
         let mapping = CellMapping {
             element_offset: self.elements.len(),
@@ -299,10 +300,10 @@ impl Cells {
     }
 }
 
-/// Translates the cells of an appended arena into cells of the combined arena.
+/// Translates the cells of a source arena after `Cells::append` has copied that arena into a destination arena.
 #[derive(Debug)]
 pub(crate) struct CellMapping {
-    /// The index in the combined arena at which the appended list elements start.
+    /// The index at which the copied list elements start in the destination arena.
     element_offset: usize,
     /// The new ID of each interned string, indexed by its old ID.
     texts: Vec<u32>,

@@ -1,4 +1,4 @@
-//! Conversions from Rust types to values.
+//! Conversions from Rust types to EDN values.
 
 use super::{Float, Int, Value};
 

@@ -4,14 +4,13 @@ use std::fmt;
 
 const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
-/// A timestamp, in nanoseconds since the Unix epoch.
+/// A wall-clock timestamp, such as an EDN `#inst` value, in nanoseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Instant(pub i128);
 
 impl Instant {
-    /// Parses a timestamp such as `2026-12-23T10:00:00.5+01:00`. Everything after the year is
-    /// optional, a space may replace the `T`, and the default offset is UTC. Returns `None` if the
-    /// text is not a timestamp.
+    /// Parses a timestamp such as `2026-12-23T10:00:00.5+01:00`. Everything after the year is optional, and a space may
+    /// replace the `T`. A timestamp without an offset is in UTC. Returns `None` if the text is not a timestamp.
     pub(crate) fn parse(text: &str) -> Option<Instant> {
         let text = text.trim();
         let (date, rest) = text.split_once(['T', 't', ' ']).unwrap_or((text, ""));
@@ -33,8 +32,8 @@ impl Instant {
     }
 }
 
-/// Parses a time of day such as `10:00:00.5` into nanoseconds since midnight. Trailing components are optional. Returns
-/// `None` if the text is not a time of day.
+/// Parses a time of day such as `10:00:00.5`, and returns the nanoseconds since midnight. Shorter forms such as `10:00`
+/// and `10` are allowed, and empty text means midnight. Returns `None` if the text is not a time of day.
 pub(crate) fn nanoseconds_of_day(time_of_day: &str) -> Option<i128> {
     let time_of_day = time_of_day.trim();
     if time_of_day.is_empty() {
@@ -51,6 +50,7 @@ pub(crate) fn nanoseconds_of_day(time_of_day: &str) -> Option<i128> {
         return None;
     }
     let is_fraction = fraction.len() <= 18 && fraction.bytes().all(|byte| byte.is_ascii_digit());
+    // Pad or truncate the fraction to exactly nine digits.
     let digits = format!("{fraction:0<9.9}");
     let nanos: i128 = digits.parse().ok().filter(|_| is_fraction)?;
     let seconds = i128::from(hours * 3600 + minutes * 60 + seconds);
@@ -62,7 +62,7 @@ fn parse_two_digits(text: &str) -> Option<i64> {
     text.parse().ok().filter(|_| is_number)
 }
 
-/// Parses an offset from UTC, such as `+01:00` or `Z`, into seconds.
+/// Parses an offset from UTC, such as `+01:00` or `Z`, and returns it in seconds.
 fn parse_offset_seconds(offset: &str) -> Option<i64> {
     let digits = match offset.trim() {
         "" | "Z" | "z" => return Some(0),
@@ -75,16 +75,18 @@ fn parse_offset_seconds(offset: &str) -> Option<i64> {
     Some(sign * (parse_two_digits(hours)? * 3600 + minutes * 60))
 }
 
-/// Returns the number of days from January 1, 1970 to a Gregorian date. The calculation starts each
-/// year in March, so that a leap day is the last day of its year.
+/// Returns the number of days from January 1, 1970, to the given date in the Gregorian calendar.
 fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
+    // Treat March as the first month of the year, so that a leap day is the last day of its year. From March on, the
+    // month lengths follow a pattern that repeats every 5 months (153 days).
     let year = if month <= 2 { year - 1 } else { year };
     let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
     let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
+    // There are 719,468 days from March 1 of year 0 to January 1, 1970.
     year * 365 + leap_days + day_of_year - 719_468
 }
 
-/// Converts a number of days since 1970 to a year, month and day.
+/// Converts a number of days since January 1, 1970, to `(year, month, day)`.
 fn date_from_days(days: i64) -> (i64, i64, i64) {
     // 400 years have 146,097 days. Start from an overestimate of the year, and correct it downward.
     let mut year = 1970 + (days * 400).div_euclid(146_097) + 1;
@@ -100,8 +102,8 @@ fn date_from_days(days: i64) -> (i64, i64, i64) {
     (year, month, days - first_day + 1)
 }
 
-/// Formats the timestamp as Clojure does, such as `2026-12-23T09:00:00.500-00:00`. Uses nine
-/// fractional digits if three are not enough.
+/// Uses Clojure's format, for example `2026-12-23T09:00:00.500-00:00`. The fraction has three digits if the timestamp
+/// is a whole number of milliseconds, and nine digits otherwise.
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.0.div_euclid(NANOS_PER_SECOND);

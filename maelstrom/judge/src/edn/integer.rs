@@ -3,11 +3,11 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-/// A 128-bit integer, stored as two halves. A plain `i128` has 16-byte alignment, which would grow
-/// [`Value`](super::Value) from 24 to 32 bytes.
+/// A 128-bit integer, stored as two 64-bit halves. A plain `i128` needs 16-byte alignment, which
+/// would increase the size of [`Value`](super::Value) from 24 to 32 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Int {
-    // The derived ordering requires the signed high half to come first.
+    // The derived `Ord` compares fields in declaration order, so `high` must come first.
     high: i64,
     low: u64,
 }
@@ -71,7 +71,7 @@ impl BigInt {
 
 impl Ord for BigInt {
     fn cmp(&self, other: &Self) -> Ordering {
-        // Of two integers with the same sign, the longer one is farther from zero.
+        // If two integers have the same sign, the integer with more digits is farther from zero.
         let (a, b) = (&self.text, &other.text);
         let by_magnitude = (a.len(), a).cmp(&(b.len(), b));
         match (self.is_negative(), other.is_negative()) {

@@ -1,9 +1,9 @@
-//! JSON with integers of any size.
+//! Reads and writes JSON that may contain integers of any size.
 //!
 //! `serde_json` converts integers beyond 64 bits to floats, which loses digits. Its `arbitrary_precision` feature
-//! avoids that, but breaks the tagged enums that nodes use for their messages. This module therefore represents such an
-//! integer as an object with the single field [`BIG_INTEGER_FIELD`], and converts the object back to an integer when
-//! writing JSON.
+//! avoids the loss, but breaks the tagged enums that nodes use for their messages. In memory, this module therefore
+//! represents such an integer as an object whose only field is [`BIG_INTEGER_FIELD`]. When the module writes JSON text,
+//! it converts the object back to an integer.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -15,7 +15,7 @@ use super::{Cells, Notation, Reader, Value};
 /// The field that holds the digits of an integer beyond 64 bits.
 const BIG_INTEGER_FIELD: &str = "$eddy::integer";
 
-/// Integer literals up to this length in bytes always fit into 64 bits.
+/// An integer literal of at most this many bytes always fits into 64 bits.
 const MAX_SAFE_INTEGER_LENGTH: usize = 19;
 
 /// Parses JSON text without losing the precision of large integers.
@@ -28,6 +28,8 @@ pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
     if !has_long_number(text) {
         return Ok(json);
     }
+    // Parse the text again with the EDN reader, which also accepts JSON and keeps all digits. `cells` is the arena in
+    // which the reader stores its values.
     let mut cells = Cells::default();
     let parsed = Reader::new_strict(text, Notation::Json).read_value(&mut cells);
     Ok(parsed.map_or(json, |cell| cells.value(cell).to_json()))
@@ -122,8 +124,8 @@ pub(crate) fn write_json_string(text: &str, out: &mut String) {
     out.push('"');
 }
 
-/// Returns the entries of a map as JSON fields, sorted by the text of their keys. If several keys
-/// have the same text, the last one wins.
+/// Returns the entries of an EDN map as JSON fields, sorted by name. A field's name is the text of the entry's key. If
+/// several keys have the same text, the last entry wins.
 pub(super) fn sorted_fields(entries: &super::Map) -> Vec<(Cow<'_, str>, &Value)> {
     let mut fields: Vec<_> = entries.iter().map(|(k, v)| (key_text(k), v)).collect();
     if !fields.is_sorted_by(|(a, _), (b, _)| a < b) {
@@ -144,14 +146,14 @@ fn key_text(key: &Value) -> Cow<'_, str> {
 }
 
 impl Value {
-    /// Appends the value to `out` as JSON text. As in [`to_plain_json`](Value::to_plain_json), integers beyond 64 bits
-    /// become strings.
+    /// Appends the value to `out` as *plain* JSON, in which integers beyond 64 bits become strings.
+    /// [`to_plain_json`](Value::to_plain_json) converts them in the same way.
     pub(crate) fn write_plain_json(&self, out: &mut String) {
         self.write_like_json(false, out);
     }
 
-    /// Appends the value to `out` as JSON. If `human_readable` is set, adds spaces and omits the quotes around simple
-    /// words, so the result is no longer valid JSON.
+    /// Appends the value to `out` as plain JSON. If `human_readable` is set, the output has spaces after commas and
+    /// colons, and no quotes around simple words. Such output is not valid JSON.
     pub(super) fn write_like_json(&self, human_readable: bool, out: &mut String) {
         let (comma, colon) = if human_readable {
             (", ", ": ")
@@ -173,8 +175,8 @@ impl Value {
                 out.push('{');
                 for (i, (name, value)) in sorted_fields(entries).into_iter().enumerate() {
                     out.push_str(if i > 0 { comma } else { "" });
-                    // Omit the quotes even around a numeric field name. It is unambiguous, because
-                    // field names are always strings.
+                    // A field name needs no quotes even if it looks like a number, because field names are always
+                    // strings.
                     if human_readable && !name.is_empty() && name.chars().all(is_word_char) {
                         out.push_str(&name);
                     } else {
@@ -198,7 +200,8 @@ impl Value {
     }
 }
 
-/// Returns whether `text` is a simple word, which cannot be mistaken for a number or a constant if it has no quotes.
+/// Returns whether `text` is a simple word. Even without quotes, a simple word cannot be mistaken for a number or for a
+/// constant such as `true`.
 fn is_word(text: &str) -> bool {
     let is_constant = matches!(text, "true" | "false" | "null");
     text.starts_with(char::is_alphabetic) && text.chars().all(is_word_char) && !is_constant

@@ -8,9 +8,9 @@ use super::Value;
 
 /// A map whose entries are sorted by key.
 ///
-/// Histories contain many small maps, so the entries are stored as a sorted slice. A B-tree with a
-/// single entry would take ten times the memory. Clones share their entries until one of them is
-/// modified.
+/// Histories contain many small maps, so the entries are stored as a sorted slice. For a map with a
+/// single entry, a B-tree would take ten times as much memory. Cloning is cheap, because the
+/// entries are copied only when a clone is modified.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Map(Arc<[(Value, Value)]>);
 
@@ -61,7 +61,8 @@ impl Map {
         self.0 = self.0.iter().filter(|(k, _)| k != key).cloned().collect();
     }
 
-    /// Returns the entries mutably. A key may be replaced only with an equal key, because the entries must stay sorted.
+    /// Returns the entries as a mutable slice. A key may be replaced only with an equal key,
+    /// because the entries must stay sorted.
     pub fn entries_mut(&mut self) -> &mut [(Value, Value)] {
         Arc::make_mut(&mut self.0)
     }
@@ -71,6 +72,7 @@ impl Map {
         entries.sort_by(|(a, _), (b, _)| a.cmp(b));
         entries.dedup_by(|later, earlier| {
             let are_equal = later.0 == earlier.0;
+            // `dedup_by` keeps the earlier slot, so move the later entry into that slot.
             if are_equal {
                 mem::swap(later, earlier);
             }

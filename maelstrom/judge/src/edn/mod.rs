@@ -36,8 +36,8 @@ pub(crate) use read::{Notation, Reader, TextPosition};
 pub(crate) use words::{look_up, normalize_name};
 pub use write::{InOrder, Layout};
 
-/// An EDN value. Values have a total order, so any value can be a map key. Clones share their
-/// strings, sequences and maps. A list equals a vector with the same elements.
+/// An EDN value. Values have a total order, so any value can be a map key. A clone shares its strings, sequences and
+/// maps with the original. A list and a vector are equal if they have the same elements.
 #[derive(Clone, Debug, Default)]
 pub enum Value {
     /// `nil`, or `null` in JSON.
@@ -55,7 +55,7 @@ pub enum Value {
     Str(Arc<str>),
     /// A keyword, without its colon.
     Keyword(Arc<str>),
-    /// A symbol, or an exact decimal such as `0.1M`, which a float cannot represent.
+    /// A symbol. Exact decimals such as `0.1M` are also stored here, as text, because a float cannot represent them.
     Symbol(Arc<str>),
     /// `(…)`.
     List(Arc<[Value]>),
@@ -69,8 +69,8 @@ pub enum Value {
     Tagged(Box<(String, Value)>),
 }
 
-/// Keeps `Value` at 24 bytes. Values account for most of a long history's memory, which would grow by a quarter if each
-/// value took 32 bytes.
+/// Asserts that a `Value` takes 24 bytes. Values account for most of the memory that a long history uses. At 32 bytes
+/// per value, such a history would need a quarter more memory.
 const _: () = assert!(size_of::<Value>() == 24);
 
 /// A float with a total order and a matching definition of equality.
@@ -122,10 +122,10 @@ impl Value {
         Value::Keyword(name.as_ref().into())
     }
 
-    /// Creates a 32-bit float, which prints with 32-bit precision, as Maelstrom's fractions do.
+    /// Creates a value from a single-precision (32-bit) float. The value prints with 32-bit precision, like the
+    /// fractions in Maelstrom's results.
     pub fn single(value: f32) -> Value {
-        // Convert through the shortest decimal text: `0.1f32 as f64` would print
-        // 0.10000000149011612.
+        // Convert to text and back instead of casting, because `0.1f32 as f64` would print as 0.10000000149011612.
         Value::Float(Float(
             value
                 .to_string()
@@ -224,8 +224,8 @@ impl Value {
             .map(|(_, v)| v)
     }
 
-    /// Returns the values of all map entries whose key is one of the space-separated `names`, ignoring case. The values
-    /// are in the order of their keys.
+    /// Looks up several keys in a map, ignoring case. `names` lists the keys, separated by spaces. Returns the matching
+    /// values, sorted by key.
     pub(crate) fn field_values<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
         let is_wanted = |name: &str| {
             names
@@ -237,9 +237,9 @@ impl Value {
         fields.map(|(_, value)| value)
     }
 
-    /// Calls `replace` on each item of a sequence, or each key and value of a map. This is meant for deduplication, so
-    /// `replace` may only substitute an equal value. Sequences that contain only numbers, booleans and `nil` are
-    /// skipped, because those items have no memory to share.
+    /// Calls `replace` on each item of a sequence, or on each key and value of a map. This lets the caller save memory
+    /// by making equal values share one allocation, so `replace` must only substitute an equal value. A sequence that
+    /// contains only numbers, booleans and `nil` is skipped, because such items have no allocation to share.
     pub fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
         let is_scalar = |value: &Value| value.type_rank() <= Value::Float(Float(0.0)).type_rank();
         match self {
@@ -286,9 +286,9 @@ impl Value {
         }
     }
 
-    /// Converts this value to JSON for [`json_text`]. Keywords become strings without a colon, sequences become arrays,
-    /// and map keys become strings. An integer beyond 64 bits becomes a placeholder object, which `json_text` writes as
-    /// a number.
+    /// Converts this value to JSON, which must then be written with [`json_text`]. Keywords become strings without a
+    /// colon, sequences become arrays, and map keys become strings. An integer beyond 64 bits becomes a placeholder
+    /// object, and `json_text` writes that object as a number.
     pub fn to_json(&self) -> serde_json::Value {
         self.to_json_with(json::big_integer_from_digits)
     }
@@ -353,8 +353,9 @@ impl Value {
 }
 
 impl Ord for Value {
-    /// Orders by type and then by value. Integers and floats are compared numerically with each other, so that quantile
-    /// keys such as 0, 0.5 and 1 sort correctly. An integer comes before a numerically equal float.
+    /// Orders by type and then by value. The exception is that integers and floats are compared numerically with each
+    /// other, so that map keys such as the quantiles 0, 0.5 and 1 sort correctly. An integer comes before a numerically
+    /// equal float.
     fn cmp(&self, other: &Self) -> Ordering {
         match (self, other) {
             (Value::Bool(a), Value::Bool(b)) => a.cmp(b),

@@ -1,15 +1,17 @@
-//! The parser for EDN and for JSON, which is almost a subset of EDN.
+//! Parses EDN and JSON. One parser handles both, because JSON is almost a subset of EDN.
 //!
-//! Histories are long and consist mostly of numbers, names and short lists. The parser therefore stores each value as a
-//! compact eight-byte [`Cell`] in an arena ([`Cells`]), and has fast paths for small integers and plain strings.
+//! Jepsen histories are long and consist mostly of numbers, names and short lists. The parser therefore stores each
+//! value as a compact eight-byte [`Cell`] in an arena ([`Cells`]), and has fast paths for small integers and plain
+//! strings.
 
 use std::fmt;
 
 use super::atom::{looks_numeric, parse_lenient_constant, parse_number};
 use super::{Cell, Cells, Float, Instant, Map, Value};
 
-/// The maximum nesting depth of EDN and JSON values. The parser is recursive, so this limit turns a stack overflow into
-/// an error. In a sequence of `#_` markers (which discard the next value), each marker also counts as a level.
+/// The maximum nesting depth of EDN and JSON values. The parser is recursive, and this limit prevents a stack overflow.
+/// Consecutive `#_` markers (EDN's syntax for discarding the next value) are also parsed recursively, so each marker
+/// counts as one level.
 pub const MAX_DEPTH: usize = 512;
 
 /// 2^53, above which an `f64` cannot represent every integer.
@@ -77,12 +79,12 @@ pub(crate) struct Reader<'t> {
     text: &'t str,
     pub position: TextPosition,
     pub notation: Notation,
-    /// Whether to accept `NIL`, `None`, `True` and similar spellings as constants instead of symbols, and to read
-    /// JSON's `1.0` as the integer 1. The latter is needed because some data tools export an integer column as floats
-    /// if the column has missing values.
+    /// Whether to reinterpret some values. A lenient reader treats `NIL`, `None`, `True` and similar spellings as
+    /// constants instead of symbols. It also reads a whole JSON float such as `1.0` as an integer, because some data
+    /// tools export an integer column as floats if the column has missing values.
     is_lenient: bool,
     depth: usize,
-    /// A stack with the elements of all lists and maps that are currently open.
+    /// A stack that holds the elements of all lists and maps whose closing bracket has not been read yet.
     elements: Vec<Cell>,
 }
 
@@ -148,8 +150,8 @@ impl<'t> Reader<'t> {
         self.text.as_bytes().get(self.position.byte_offset).copied()
     }
 
-    /// Consumes `text` if the input continues with it, and returns whether it was consumed. `text` must not contain
-    /// line breaks.
+    /// Consumes `text` if the unread input starts with it, and returns whether it did. `text` must not contain line
+    /// breaks.
     pub fn skip_prefix(&mut self, text: &[u8]) -> bool {
         let is_match = self.text.as_bytes()[self.position.byte_offset..].starts_with(text);
         self.position.byte_offset += if is_match { text.len() } else { 0 };
@@ -304,8 +306,8 @@ impl<'t> Reader<'t> {
         Ok(list)
     }
 
-    /// Reads the contents of a map or set as full `Value`s. Nested lists are stored in `cells` only temporarily,
-    /// because the returned values hold their own copies.
+    /// Reads the contents of a map or set, and returns them as `Value`s instead of cells. The `Value`s own their data,
+    /// so any nested lists are removed from `cells` afterward.
     fn read_braced_values(&mut self, cells: &mut Cells) -> Result<Vec<Value>, ParseError> {
         let initial_element_count = cells.element_count();
         let start = self.read_elements(b'}', cells)?;
@@ -370,7 +372,7 @@ impl<'t> Reader<'t> {
                     let second = self.read_four_hex_digits()?.wrapping_sub(0xdc00) % 0x400;
                     code = 0x10000 + ((first - 0xd800) << 10) + second;
                 }
-                // Replace an unpaired surrogate, which is not a valid character.
+                // An unpaired surrogate is not a valid character, so it becomes U+FFFD.
                 char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER)
             }
             Some(c) => c,
@@ -435,7 +437,7 @@ impl<'t> Reader<'t> {
         Ok(cells.store_full_value(value))
     }
 
-    /// Consumes the input up to the next delimiter.
+    /// Consumes and returns the input up to the next delimiter.
     pub fn read_token(&mut self) -> &'t str {
         let rest = self.rest();
         let is_delimiter = |c: char| match c {
@@ -452,6 +454,7 @@ impl<'t> Reader<'t> {
         &rest[..end]
     }
 
+    /// Reads a number, a symbol, or a constant such as `nil` or `true`.
     fn read_atom(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         let start = self.position;
         let token = self.read_token();
@@ -488,8 +491,8 @@ impl<'t> Reader<'t> {
     }
 }
 
-/// Parses a short decimal integer at the start of `bytes`. Returns its cell and its length in bytes, or `None` if the
-/// text has to be left to the general parser.
+/// The fast path for a small decimal integer at the start of `bytes`. Returns the integer's cell and the number of
+/// bytes consumed. Returns `None` for any other input, which `read_value_slow` then handles.
 #[inline]
 fn parse_small_integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     let sign_length = usize::from(bytes[0] == b'-');
@@ -498,13 +501,14 @@ fn parse_small_integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     while let Some(digit) = bytes.get(length).filter(|byte| byte.is_ascii_digit()) {
         n = n * 10 + i64::from(digit - b'0');
         length += 1;
+        // Stop before `n` can overflow.
         if length > 17 {
             return None;
         }
     }
     let is_delimiter =
         |byte: &u8| byte.is_ascii_whitespace() || matches!(byte, b',' | b'}' | b']' | b')');
-    // Leave numbers such as 007 and 1.5 to the general parser.
+    // Numbers such as 007 and 1.5 take the slow path.
     let is_plain =
         length > sign_length && (bytes[sign_length] != b'0' || length == sign_length + 1);
     if !is_plain || !bytes.get(length).is_none_or(is_delimiter) {

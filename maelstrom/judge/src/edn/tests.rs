@@ -44,7 +44,7 @@ fn equivalent_literals_parse_to_equal_values() {
     ] {
         assert_ne!(parse(left).expect(left), parse(right).expect(right));
     }
-    // Printing keeps the suffix of an exact decimal, and the difference between a list and a vector.
+    // Printing preserves the `M` suffix of an exact decimal. It also keeps lists and vectors distinct.
     assert_eq!(parse("[0.1M (1)]").unwrap().to_string(), "[0.1M (1)]");
 }
 

@@ -2,15 +2,15 @@
 
 use super::Value;
 
-/// Normalizes a name to its lowercase letters and digits, so that `compare-and-set` and
-/// `compareAndSet` are equal.
+/// Normalizes a name by converting it to lowercase and keeping only letters and digits. For example, `compare-and-set`
+/// and `compareAndSet` become equal.
 pub(crate) fn normalize_name(word: &str) -> String {
     let letters = word.chars().filter(|c| c.is_alphanumeric());
     letters.flat_map(char::to_lowercase).collect()
 }
 
-/// Looks up `word` in a table, ignoring case and punctuation. Each row holds a meaning, and the normalized words that
-/// have this meaning, separated by spaces. Returns the meaning in the first row that contains `word`.
+/// Looks up the meaning of `word` in a table of synonyms, ignoring case and punctuation. Each row pairs a meaning with
+/// a space-separated list of normalized words. If several rows contain `word`, the first row wins.
 pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
     let normalized = normalize_name(word);
     let row = table

@@ -1,17 +1,18 @@
-//! The EDN writer. `{}` prints a value on one line, and `{:#}` pretty-prints it.
+//! The EDN writer. The format string `"{}"` prints a value on one line, and `"{:#}"` pretty-prints it.
 
 use std::borrow::Borrow;
 use std::fmt::{self, Display, Formatter, Write};
 
 use super::{Float, Map, Value};
 
-/// Returns the entries of a map in the order in which they are written.
+/// A function that returns a map's entries in the order in which the writer should print them.
 type KeyOrder = fn(&Map) -> Vec<(&Value, &Value)>;
 
 /// The line width and the key order of the writer.
 #[doc(hidden)]
 pub struct Layout {
-    /// The maximum line width in columns. A collection is wrapped only if it does not fit into the rest of its line.
+    /// The maximum line width, in columns. A collection is split across lines only if it does not fit on the current
+    /// line.
     pub width: usize,
     /// The order of map entries, or `None` to sort them by key.
     pub key_order: Option<KeyOrder>,
@@ -28,8 +29,8 @@ impl Display for Value {
     }
 }
 
-/// A map with keyword keys that prints its entries in the given order instead of sorting them.
-/// `{:#}` prints each entry on its own line.
+/// A map that prints its entries in the given order instead of sorting them. The keys are printed as keywords. The
+/// format string `"{:#}"` prints each entry on its own line.
 pub struct InOrder<'a>(pub Vec<(&'a str, Value)>);
 
 impl InOrder<'_> {
@@ -50,14 +51,15 @@ impl Display for InOrder<'_> {
     }
 }
 
-/// Writes a value. If `column` is `None`, the value is written on one line. Otherwise, `column` is the starting column,
-/// and the value is wrapped if it does not fit.
+/// Writes a value. If `column` is `None`, the value is written on one line. Otherwise, the value starts at that column,
+/// and is split across lines if it does not fit.
 fn write_value(
     value: &Value,
     column: Option<usize>,
     layout: &Layout,
     out: &mut dyn Write,
 ) -> fmt::Result {
+    // Measure the value with a trial write. If it fits on the current line, `column` becomes `None`.
     let column = column.filter(|column| {
         let remaining = layout.width.saturating_sub(*column);
         write_value(
@@ -148,7 +150,8 @@ fn write_items<'a>(
     out.write_char(close)
 }
 
-/// Writes the separator between two values: a space, or a line break with indentation to `column`.
+/// Writes the separator between two values. This is a space if `column` is `None`. Otherwise it is a line break,
+/// followed by indentation up to that column.
 fn write_separator(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     match column {
         None => out.write_char(' '),
@@ -194,7 +197,7 @@ fn write_string(s: &str, out: &mut dyn Write) -> fmt::Result {
     out.write_char('"')
 }
 
-/// A writer that fails once its capacity is exceeded. It measures output without storing it.
+/// A writer that discards its output, and fails if the output is longer than `remaining` bytes.
 struct LengthLimiter {
     remaining: usize,
 }

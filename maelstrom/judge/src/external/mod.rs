@@ -1,14 +1,16 @@
-//! Checks histories that other systems recorded, for `eddy check`. The checkers of Maelstrom's
-//! workloads do not use this module.
+//! Implements `eddy check`, which checks histories that other systems recorded. The checkers of
+//! Maelstrom's workloads do not use this module.
 //!
-//! - Module [`reader`] reads a history file in any tool's format, and infers the meaning of the
-//!   file's field names and status words. Module [`read`] wraps the reader in functions that return
-//!   a history. Eddy also uses these functions to load stored runs.
-//! - Module [`models`] checks a history against a named model.
-//! - Module [`exact`] searches for a commit order when cycle detection cannot decide an isolation
-//!   level.
+//! - Module [`reader`] parses a history file in any tool's format. It infers what the file's field
+//!   names mean, and which words stand for outcomes such as `ok` and `fail`.
+//! - Module [`read`] has convenience functions that call `reader` and return a history. Eddy also
+//!   uses these functions to load stored runs.
+//! - Module [`models`] checks a history against a data model, such as `register` or `queue`.
+//! - Module [`exact`] searches for a valid commit order of transactions. It is used when cycle
+//!   detection cannot decide whether a history satisfies an isolation level.
 //!
-//! The public items are re-exported as [`check::models`](crate::check::models) and in [`history`](crate::history).
+//! The public items are re-exported through the modules [`check::models`](crate::check::models) and
+//! [`history`](crate::history).
 
 mod exact;
 pub mod models;

@@ -1,4 +1,5 @@
-//! Reads histories in any supported format. These functions are wrappers around [`Transcript`].
+//! Reads histories in any supported format. Each function parses its input into a [`Transcript`],
+//! which is the reader's representation of a file, and converts that to a `History`.
 
 use std::path::Path;
 
@@ -8,7 +9,7 @@ use super::reader::{Dialect, Transcript};
 use crate::edn::Notation;
 use crate::history::History;
 
-/// Reads a history from a file; see [`read_bytes`].
+/// Reads a history from a file. See [`read_bytes`] for the accepted formats.
 ///
 /// # Errors
 ///
@@ -18,10 +19,12 @@ pub fn read_file(path: &Path) -> Result<History> {
     Ok(Transcript::read_file(path)?.to_history())
 }
 
-/// Reads a history from the content of a file: EDN as Jepsen writes it, or JSON, plain or gzipped.
+/// Reads a history from the content of a file. The content is either JSON or EDN (Jepsen's format),
+/// and it may be gzipped.
 ///
-/// The entries can be separated by any whitespace, or be enclosed in one vector or array. A missing
-/// `:process`, `:f` or `:value` is filled in if it is unambiguous.
+/// The entries may be separated by any whitespace, or they may be enclosed in one vector or array.
+/// If an entry lacks `:process`, `:f` or `:value`, the reader infers the field, provided that only
+/// one value is possible.
 ///
 /// # Errors
 ///
@@ -31,7 +34,8 @@ pub fn read_bytes(bytes: Vec<u8>) -> Result<History> {
     Ok(Transcript::read(&bytes[..])?.to_history())
 }
 
-/// Reads operations from EDN: a sequence of maps or records, or one vector of them.
+/// Reads a history from EDN text. Each entry is a map or a record. The entries may be enclosed in
+/// one vector.
 ///
 /// # Errors
 ///
@@ -40,10 +44,11 @@ pub fn read_edn(text: &str) -> Result<History> {
     read_as(Notation::Edn, text)
 }
 
-/// Reads operations from JSON: a sequence of objects, such as one per line, or one array of them.
+/// Reads a history from JSON text. Each entry is an object, typically on its own line. The entries
+/// may be enclosed in one array.
 ///
-/// JSON has no keywords, so Eddy's `history.jsonl` also stores each operation as EDN in the field
-/// `edn`. That field overrides all others.
+/// JSON cannot represent EDN keywords, so each entry in Eddy's `history.jsonl` has an `edn` field
+/// that repeats the whole entry as EDN. If that field is present, it overrides all other fields.
 ///
 /// # Errors
 ///

@@ -13,8 +13,8 @@ impl History {
     /// its keys in a separate `key` field, or have no keys at all. In the latter case, all operations get the key
     /// `:register`.
     ///
-    /// Returns `None` if the values already contain the keys, if only some operations have a `key` field, or if this is
-    /// not a history of key-value operations.
+    /// Returns `None` if the values already contain the keys. Also returns `None` if this is not a history of key-value
+    /// operations, or if some operations have a `key` field and others do not.
     pub fn with_keys(&self) -> Option<History> {
         let mut key_field_flags = self
             .pairs()
@@ -39,8 +39,9 @@ impl History {
     }
 }
 
-/// Returns `Some(true)` if an invocation has a `key` field, and `Some(false)` if it has a key neither there nor in its
-/// value. Returns `None` if the key is in the value, or if the operation is not one of [`KEY_VALUE_FUNCTIONS`].
+/// Returns `Some(true)` if the invocation has a `key` field, and `Some(false)` if it has no key at all. Returns `None`
+/// if the invocation cannot be converted: its value already contains the key, or its `:f` is not one of
+/// [`KEY_VALUE_FUNCTIONS`].
 fn has_key_field(invocation: &Operation) -> Option<bool> {
     let has_field = key_field(invocation).is_some();
     let has_no_key_in_value = match (&*invocation.f, as_pair(&invocation.value)) {

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use super::History;
 
-/// Returns a quantile of `sorted`, or `None` if it is empty. The rank is rounded down, as in
-/// Maelstrom. `sorted` must be in ascending order, and `quantile` is from 0 to 1.
+/// Returns a quantile of `sorted`, or `None` if the slice is empty. `sorted` must be in ascending order, and `quantile`
+/// must be between 0 and 1. The result is the element at index `len * quantile`. As in Maelstrom, that index is rounded
+/// down. A `quantile` of 1 selects the last element.
 pub fn quantile<T: Copy>(sorted: &[T], quantile: f64) -> Option<T> {
     let last = sorted.len().checked_sub(1)?;
     let rank = (sorted.len() as f64 * quantile) as usize;

@@ -83,7 +83,7 @@ pub struct Operation {
     pub kind: Kind,
     /// The process that performed the operation.
     pub process: Process,
-    /// The function invoked, such as `read`.
+    /// The name of the operation, such as `read`. Jepsen calls this the *function*.
     pub f: Cow<'static, str>,
     /// The argument in an invocation, or the result in an `ok` completion.
     pub value: Value,
@@ -91,7 +91,8 @@ pub struct Operation {
     pub error: Option<Box<Value>>,
     /// The exception that ended the operation, in Jepsen's format: `{:via [{:type CLASS …} …] …}`.
     pub exception: Option<Box<Value>>,
-    /// Additional fields, such as `:final? true`, by keyword name.
+    /// Any additional fields, as pairs of name and value. For example, `:final? true` is stored under the name
+    /// `final?`.
     pub extra: Vec<(Cow<'static, str>, Value)>,
 }
 
@@ -108,8 +109,8 @@ impl Operation {
             .any(|(k, v)| k == "final?" && *v == Value::Bool(true))
     }
 
-    /// Returns the class name of the outermost exception, which is used to group exceptions. The name is `unknown` if
-    /// the exception has no class. Returns `None` if there is no exception.
+    /// Returns the class name of the outermost exception, or `unknown` if that exception has no class. Returns `None`
+    /// if there is no exception. Callers use the name to group exceptions.
     pub fn exception_class(&self) -> Option<String> {
         let exception = self.exception.as_ref()?;
         let class = exception
@@ -122,23 +123,26 @@ impl Operation {
     }
 }
 
-/// Once a history has this many entries, it deduplicates equal values to save memory. In a shorter history, the cache
-/// that finds the duplicates would take more memory than the values.
+/// The number of entries at which a history starts to deduplicate equal values, which saves memory. In a shorter
+/// history, the deduplication cache would cost more memory than the values themselves.
 const DEDUPLICATION_THRESHOLD: usize = 1000;
 
-/// The invocations and completions of a run, in order. Each of them is an *entry*.
+/// The invocations and completions of a run, in order. An *entry* is one invocation or one completion, and has the type
+/// `Operation`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct History {
-    /// The entries. An entry's *position* is its offset in this vector, which can differ from its `index` field.
+    /// The entries. An entry's *position* is its offset in this vector. The position can differ from the entry's
+    /// `index` field.
     operations: Vec<Operation>,
     /// For each entry, the position of its counterpart: an invocation's completion, or a
     /// completion's invocation.
     counterparts: Vec<Option<u32>>,
     /// The positions of the invocations that have no completion yet.
     pending_invocations: BTreeMap<Process, usize>,
-    /// The first entry that a sequential client could not have produced, such as a completion without an invocation.
+    /// Describes the first malformed entry, such as a completion without an invocation. In a well-formed history, each
+    /// process alternates between invocations and matching completions.
     first_violation: Option<NotWellFormed>,
-    /// A cache of recent values, used to deduplicate later ones.
+    /// Recently appended values, which are used to detect duplicates.
     value_cache: ValueCache,
     /// The time of the latest entry.
     end: Duration,
@@ -148,7 +152,7 @@ pub struct History {
 }
 
 impl History {
-    /// Creates a history from these operations, and assigns their indices.
+    /// Creates a history from these entries, and numbers them from 0.
     pub fn new(operations: impl IntoIterator<Item = Operation>) -> History {
         let mut history = History::default();
         for operation in operations {
@@ -157,21 +161,21 @@ impl History {
         history
     }
 
-    /// Creates an empty history that does not deduplicate values. This is meant for temporary histories.
+    /// Creates an empty history that does not deduplicate values. Use this for a history that is discarded soon.
     pub(crate) fn short_lived() -> History {
         let mut history = History::default();
         history.value_cache.is_disabled = true;
         history
     }
 
-    /// Appends an operation, and assigns it the next index. A completion is paired with its invocation.
+    /// Appends an entry, and assigns it the next index. If the entry is a completion, it is paired with its invocation.
     pub fn push(&mut self, mut operation: Operation) -> &Operation {
         operation.index = self.next_index();
         self.append(operation)
     }
 
-    /// Like [`push`](History::push), but keeps the operation's index if it is greater than all earlier indices.
-    /// Otherwise, the operation gets the next index.
+    /// Like [`push`](History::push), but keeps the entry's own index. If that index is not greater than all earlier
+    /// indices, the entry gets the next free index instead.
     pub fn push_numbered(&mut self, mut operation: Operation) -> &Operation {
         operation.index = operation.index.max(self.next_index());
         self.append(operation)
@@ -186,8 +190,8 @@ impl History {
         if position >= DEDUPLICATION_THRESHOLD {
             self.value_cache.deduplicate(&mut operation.value);
         }
-        // Nemesis entries are not paired, because Jepsen records both the invocation and the completion of a fault as
-        // `info`.
+        // Nemesis entries are not paired, because Jepsen gives all of them the kind `info`. Their invocations therefore
+        // look like completions.
         let invocation = match operation.process {
             Process::Nemesis => None,
             process => {
@@ -224,7 +228,7 @@ impl History {
         self.operations.iter()
     }
 
-    /// Returns the client entries in order, skipping those of the nemesis.
+    /// Returns the entries of all clients, in order. Nemesis entries are skipped.
     pub fn clients(&self) -> impl DoubleEndedIterator<Item = &Operation> + Clone {
         self.operations.iter().filter(|op| op.is_client())
     }

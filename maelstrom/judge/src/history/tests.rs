@@ -1,4 +1,5 @@
-//! Tests of histories. Most are written with one entry per line: `PROCESS KIND FUNCTION VALUE [:field value …]`.
+//! Tests of `History`. Most tests write their history in a notation with one entry per line:
+//! `PROCESS KIND FUNCTION VALUE [:field value …]`.
 
 use super::*;
 use crate::check::tests::{history, operation};
@@ -39,6 +40,7 @@ fn completion_without_an_invocation_is_unpaired() {
 
 #[test]
 fn well_formedness_requires_sequential_processes() {
+    // Each case is a history and the index of its first malformed entry, if any.
     for (text, malformed_index) in [
         (
             "0 invoke read nil\n1 invoke read nil\n0 ok read 1\n1 ok read 1",
@@ -80,7 +82,7 @@ fn indices_from_file_are_preserved() {
     assert_eq!(sparse.completion(invocation).map(|op| op.index), Some(530));
     assert_eq!((sparse.get(0), sparse.get(513)), (None, None));
 
-    // An index that does not increase is replaced with the next free index.
+    // If an index in the file is not greater than the previous index, it is replaced with the previous index plus 1.
     let restarted = read_edn(&(line(7, ":invoke") + &line(0, ":ok"))).unwrap();
     let indices: Vec<_> = restarted.iter().map(|op| op.index).collect();
     assert_eq!(indices, [7, 8], "indices ascend");
@@ -100,12 +102,13 @@ fn history_round_trips_through_edn_and_json() {
     assert_eq!(read_jsonl(&json).unwrap(), history);
 }
 
-/// A line of compact JSON has the field `edn`, with the entry's exact form, only if JSON could lose information.
+/// JSON cannot represent every entry exactly. For such an entry, compact JSON adds the field `edn`, which holds the
+/// exact form.
 #[test]
 fn compact_json_includes_edn_only_when_needed() {
     let json_safe_entries = "0 invoke read nil\n0 ok read [1 2]\n1 invoke cas [0 [1 -2]]\n1 fail cas [0 [1 -2]]\n\
                  1 invoke read [0 nil]\n1 ok read [0 nil]\n2 invoke add 3\n2 info add 3\n";
-    // Eight of these nine entries need the field. The exception is the invocation of `generate`.
+    // Eight of these nine entries need the field `edn`. The exception is the invocation of `generate`.
     let lossy_entries = r#"0 invoke txn [[:r 1 nil]]
         0 ok txn [[:r 1 [2]]]
         0 invoke read nil :final? true

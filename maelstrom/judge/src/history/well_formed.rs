@@ -1,11 +1,11 @@
-//! Checks that a history is well-formed, meaning that sequential clients could have produced it.
+//! Checks that a history is well-formed: each client process must run its operations one at a time.
 
 use std::fmt;
 
 use super::{History, Kind, Operation};
 
-/// An error that identifies the first malformed operation in a history. A malformed history cannot show whether the
-/// system is correct.
+/// An error that identifies the first operation at which a history is malformed. Such a history cannot show whether the
+/// system under test is correct.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NotWellFormed {
@@ -26,8 +26,8 @@ impl std::error::Error for NotWellFormed {}
 impl History {
     /// Checks that each process runs one operation at a time, and that each completion follows its invocation.
     ///
-    /// Operations may still be pending at the end of the history, and a process may continue after an operation with an
-    /// unknown outcome (`info`). Nemesis operations are ignored.
+    /// The check allows operations that are still pending at the end of the history. It also allows a process to
+    /// continue after an operation with an unknown outcome (`info`). It ignores nemesis operations.
     ///
     /// # Errors
     ///
@@ -38,8 +38,8 @@ impl History {
 }
 
 impl NotWellFormed {
-    /// Checks whether the entry `next` is allowed, given `pending`, the pending invocation of the same process. Returns
-    /// the violation if it is not.
+    /// Returns the violation that the history entry `next` causes, or `None` if the entry is allowed. `pending` is the
+    /// uncompleted invocation of the same process, if there is one.
     pub(super) fn check_entry(
         pending: Option<&Operation>,
         next: &Operation,

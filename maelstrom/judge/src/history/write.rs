@@ -16,7 +16,7 @@ impl Process {
 }
 
 impl Operation {
-    /// Returns the operation as an EDN record, in the format of Jepsen's results.
+    /// Returns the operation as an EDN record, in the format that Jepsen uses in its results.
     pub fn to_edn(&self) -> Value {
         let fields = [
             ("index", Value::from(self.index)),
@@ -51,8 +51,8 @@ impl Operation {
         line
     }
 
-    /// Appends the operation as one line of `history.edn`, without the line break. This method avoids copying values,
-    /// because a run at maximum throughput writes tens of thousands of lines per second.
+    /// Appends the operation to `out` as one line of `history.edn`, without the line break. This method avoids copying
+    /// values, because a run can write tens of thousands of lines per second.
     pub fn write_edn(&self, out: &mut String) {
         let (index, time, kind) = (self.index, self.time.as_nanos(), self.kind.name());
         let (process, f, value) = (self.process, &self.f, &self.value);
@@ -75,7 +75,7 @@ impl Operation {
         line
     }
 
-    /// Appends the operation as one line of `history.txt`, without the line break.
+    /// Appends the operation to `out` as one line of `history.txt`, without the line break.
     pub fn write_text(&self, out: &mut String) {
         let (process, kind, f, value) = (self.process, self.kind.name(), &self.f, &self.value);
         let mut write = || {
@@ -86,21 +86,23 @@ impl Operation {
         write().expect("writing to a string cannot fail");
     }
 
-    /// Returns the operation as one line of JSON. The field `edn` additionally holds the operation's exact EDN form.
+    /// Returns the operation as one line of JSON. The JSON object has an extra field, `edn`, that holds the operation's
+    /// exact EDN form.
     pub fn json_line(&self) -> String {
         let mut line = String::new();
         self.write_json(&mut line);
         line
     }
 
-    /// Appends the [`json_line`](Operation::json_line), without the line break.
+    /// Like [`json_line`](Operation::json_line), but appends the line to `out`. No line break is added.
     pub fn write_json(&self, out: &mut String) {
         self.write_json_object(true, out);
     }
 
-    /// Appends the operation as one line of `history.jsonl`, without the line break. JSON has no keywords or sets, so
-    /// the conversion can lose information. The field `edn`, which holds the operation's exact EDN form, is included
-    /// only if information might be lost.
+    /// Appends the operation to `out` as one line of `history.jsonl`, without the line break.
+    ///
+    /// JSON has no keywords or sets, so converting an operation can lose information. If the conversion might be lossy,
+    /// the line includes the field `edn`, which holds the operation's exact EDN form. Otherwise that field is omitted.
     pub fn write_compact_json(&self, out: &mut String) {
         let is_exact = self.process != Process::Nemesis
             && self.optional_fields().next().is_none()
@@ -132,7 +134,8 @@ impl Operation {
     }
 }
 
-/// Returns whether a value consists only of `nil`, 64-bit integers and vectors, which JSON represents exactly.
+/// Returns whether JSON can represent a value exactly. Only `nil`, 64-bit integers and vectors of such values count as
+/// exact.
 fn is_exact_in_json(value: &Value) -> bool {
     match value {
         Value::Vector(items) => items.iter().all(is_exact_in_json),
@@ -141,7 +144,7 @@ fn is_exact_in_json(value: &Value) -> bool {
 }
 
 impl History {
-    /// Formats the history with one line per operation, using the function `line` to format each operation.
+    /// Formats the history with one line per operation. The function `line` formats a single operation.
     pub fn to_lines(&self, line: impl Fn(&Operation) -> String) -> String {
         self.iter().map(|op| line(op) + "\n").collect()
     }

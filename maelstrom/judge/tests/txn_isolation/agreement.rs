@@ -1,5 +1,5 @@
-//! Compares Eddy's verdicts on small random histories with those of the `adya` crate, an independent checker that uses
-//! Elle's method.
+//! Checks small random histories with both Eddy and the `adya` crate, and compares the verdicts. `adya` is an
+//! independent checker that uses Elle's method.
 
 use adya::{Opts, Valid, Workload};
 use eddy_judge::check::{Analysis, Verdict};
@@ -50,9 +50,10 @@ fn to_json_lines(history: &History) -> String {
     lines.collect()
 }
 
-/// Returns adya's verdict. If a transaction reads a register and then writes it, Maelstrom and Eddy assume that the
-/// write directly follows the version that was read. The option `wfr_keys` (writes follow reads) makes adya assume the
-/// same.
+/// Returns adya's verdict.
+///
+/// If a transaction reads a register and then writes it, Maelstrom and Eddy assume that the new version directly
+/// follows the version that was read. The option `wfr_keys` (writes follow reads) makes adya assume the same.
 fn adya_verdict(history: &adya::History, data_type: DataType, model: &str) -> Verdict {
     let options = Opts {
         models: vec![model.to_owned()],
@@ -83,10 +84,12 @@ fn verdicts_on_small_histories_match_adya() {
     let mut differences = Vec::new();
     for seed in 0..2_000 {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        // A micro-operation is a pair `(is_read, key)`.
         let mut random_micro_op = || (rng.random_bool(0.5), rng.random_range(0..3));
         let txns: Vec<Vec<MicroOp>> = (0..4 + seed % 7)
             .map(|i| (0..1 + (seed + i) % 4).map(|_| random_micro_op()).collect())
             .collect();
+        // Each byte selects the client that takes the next step.
         let schedule: Vec<u8> = (0..120).map(|_| rng.random()).collect();
         let isolation = ISOLATIONS[seed as usize % ISOLATIONS.len()];
         let data_type =
@@ -94,7 +97,7 @@ fn verdicts_on_small_histories_match_adya() {
         let history = run(isolation, data_type, &txns, &schedule);
         let text = to_json_lines(&history);
         let adya_history = adya::History::from_json(&text).expect("adya can parse the history");
-        // Check a quarter of the models, rotating with the seed.
+        // Check only every fourth model. The starting point varies with the seed.
         for model in MODELS.iter().skip(seed as usize / 10 % 4).step_by(4) {
             let analysis = check(data_type, &history, model);
             let (eddy_verdict, expected_verdict) = (

@@ -14,10 +14,10 @@ pub enum Isolation {
     Serial,
     /// Like `Serial`, but read-only transactions see a state that is several commits old.
     Stale,
-    /// Each transaction reads from a snapshot taken when it began. It commits only if no other transaction has since
-    /// written any of the keys that it writes.
+    /// Each transaction reads from a snapshot taken when it began. If two concurrent transactions write the same key,
+    /// the first to commit wins, and the other aborts.
     Snapshot,
-    /// Each read sees the values committed at that time. Writes take effect at commit.
+    /// Each read sees the latest committed values. Writes take effect at commit.
     ReadCommitted,
     /// Each micro-operation takes effect immediately, and is visible to all transactions.
     Unisolated,
@@ -33,8 +33,8 @@ pub enum DataType {
 /// A micro-operation of a transaction, as `(is_read, key)`.
 pub type MicroOp = (bool, u64);
 
-/// The stored data. Each key maps to all its writes in order, as `(commit number, value)`. The value of a register is
-/// its last write.
+/// The stored data. Each key maps to all its writes in order, as `(commit number, value)` pairs. Reading a list returns
+/// all of these values, and reading a register returns only the last.
 #[derive(Default)]
 struct State {
     keys: BTreeMap<u64, Vec<(u64, u64)>>,
@@ -69,10 +69,10 @@ impl State {
 /// A client and its current transaction.
 struct Client {
     process: u64,
-    /// The micro-operations, as `(is_read, key, value)`. Reads ignore `value`. The list is empty if no transaction is
-    /// in progress.
+    /// The micro-operations of the current transaction, as `(is_read, key, value)`. Reads ignore `value`. The list is
+    /// empty if no transaction is in progress.
     txn: Vec<(bool, u64, u64)>,
-    /// The number of commits before the transaction began.
+    /// The transaction's snapshot, identified by the number of the last commit before the transaction began.
     snapshot: u64,
     /// The results of the transaction's reads so far.
     reads: Vec<Value>,
@@ -91,8 +91,10 @@ struct Database {
 
 const CLIENTS: u64 = 5;
 
-/// Runs the transactions, and returns the history. Each byte of `schedule` selects the client that takes the next step,
-/// and determines whether a finishing transaction has an unknown outcome.
+/// Runs the transactions, and returns the history.
+///
+/// Each byte of `schedule` drives one step. `byte % CLIENTS` selects the client that takes the step. If the step
+/// commits a transaction and `byte / CLIENTS` is 0, the history records the outcome as unknown.
 pub fn run(
     isolation: Isolation,
     data_type: DataType,
@@ -139,7 +141,7 @@ impl Database {
         let txn = micro_ops.iter().map(|&(is_read, key)| {
             let count = self.write_counts.entry(key).or_default();
             *count += u64::from(!is_read);
-            // Switch to a fresh key after every 16 writes.
+            // Switch to a fresh key after every 16 writes, by adding 10 to the key each time.
             let (generation, value) = (count.saturating_sub(1) / 16, *count);
             (is_read, key + 10 * generation, value)
         });
@@ -149,8 +151,8 @@ impl Database {
         (client_state.txn, client_state.snapshot) = (txn, self.state.commit_count);
     }
 
-    /// Executes the next micro-operation of a client's transaction, or finishes the transaction if none remain. At the
-    /// levels `Serial` and `Stale`, this executes the whole transaction.
+    /// Executes the next micro-operation of a client's transaction, or finishes the transaction if no micro-operations
+    /// remain. At the isolation levels `Serial` and `Stale`, a single call executes and finishes the whole transaction.
     fn advance_txn(&mut self, client: usize, outcome_sample: u8) {
         let is_atomic = matches!(self.isolation, Isolation::Serial | Isolation::Stale);
         if is_atomic && self.clients[client].next_op_index == 0 {
@@ -200,8 +202,8 @@ impl Database {
         });
     }
 
-    /// Commits or aborts a client's transaction. `outcome_sample` is a random number. If it is 0, a commit is recorded
-    /// as having an unknown outcome.
+    /// Commits or aborts a client's transaction. If the transaction commits and `outcome_sample` (a random number) is
+    /// 0, the history records the outcome as unknown.
     fn finish_txn(&mut self, client: usize, outcome_sample: u8) {
         let client_state = &mut self.clients[client];
         let (txn, reads) = (

@@ -1,6 +1,6 @@
-//! Runs the transaction checkers against simulated databases with known isolation levels. When checking for the level
-//! that a database provides, a checker must never report an anomaly. When checking a long run for a stronger level, it
-//! must find the anomalies that the weaker level permits.
+//! Runs the transaction checkers against simulated databases with known isolation levels. If a history is checked
+//! against the database's own level, the checker must find no anomaly. If a long history is checked against a stronger
+//! level, the checker must find an anomaly.
 
 mod agreement;
 mod database;
@@ -19,8 +19,8 @@ fn check(data_type: DataType, history: &History, model: &str) -> TxnAnalysis {
     }
 }
 
-/// Asserts that the checker finds no anomaly that `model` forbids. The checker also reports a history without any
-/// dependencies between transactions (`empty-transaction-graph`), but that report is ignored here.
+/// Asserts that the checker finds no anomaly that `model` forbids. Ignores `empty-transaction-graph`, which the checker
+/// reports if there are no dependencies between the transactions.
 #[track_caller]
 fn assert_permitted(data_type: DataType, history: &History, model: &str) {
     let analysis = check(data_type, history, model);
@@ -36,6 +36,7 @@ fn assert_permitted(data_type: DataType, history: &History, model: &str) {
 prop_compose! {
     fn transactions()(
         txns in prop::collection::vec(
+            // A transaction is a list of `(is_read, key)` pairs.
             prop::collection::vec((any::<bool>(), 0..4_u64), 1..5),
             0..60,
         ),
@@ -82,16 +83,18 @@ proptest! {
     }
 }
 
-/// Generates `txn_count` pseudorandom transactions, and a schedule that determines how the clients interleave them.
+/// Generates `txn_count` pseudorandom transactions and a schedule. Each byte of the schedule selects the client that
+/// takes the next step.
 fn random_workload(txn_count: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
     let mut state = 88_172_645_463_325_252_u64;
     let mut next_random = move || {
-        // Marsaglia's xorshift.
+        // This is Marsaglia's xorshift generator.
         state ^= state << 13;
         state ^= state >> 7;
         state ^= state << 17;
         state >> 11
     };
+    // Turns a random number into `(is_read, key)`. Each key is about half as likely as the previous key.
     let micro_op = |n: u64| {
         (
             n.is_multiple_of(2),
@@ -109,7 +112,8 @@ fn random_workload(txn_count: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
     (txns, schedule)
 }
 
-/// Checking for a stronger level must reveal the anomalies that the database's own level permits.
+/// When a history is checked against a stronger model, the checker must report an anomaly that is typical of the
+/// database's isolation level.
 #[test]
 fn weak_isolation_fails_stronger_model() {
     let (txns, schedule) = random_workload(1_000);
@@ -178,8 +182,8 @@ fn weak_isolation_fails_stronger_model() {
     }
 }
 
-/// The checkers must finish on large histories. This covers a history without anomalies, and histories in which one
-/// strongly connected component of the dependency graph spans nearly all transactions.
+/// The checkers must finish on large histories. The first history has no anomalies. In the other two, nearly all
+/// transactions belong to one strongly connected component of the dependency graph.
 #[test]
 fn checker_scales_to_100k_transactions() {
     let (txns, schedule) = random_workload(100_000);

@@ -12,7 +12,8 @@ use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
 use crate::results::first_statement;
 use crate::workload::{AnyWorkload, Settings};
 
-/// The files of a run that are easily mistaken for a parsable history.
+/// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read them, not even
+/// `history.txt`.
 const NON_HISTORY_FILES: [&str; 5] = [
     "history.txt",
     "results.edn",
@@ -21,25 +22,26 @@ const NON_HISTORY_FILES: [&str; 5] = [
     "eddy.log",
 ];
 
-/// The history to check, with its workload and settings.
+/// The history to check, and the workload and settings that the checker needs.
 pub(super) struct Input {
     pub path: PathBuf,
     /// The run, if `path` is a run directory.
     pub run: Option<RunDirectory>,
-    /// The run's parameters from its `test.json`, if there is one.
+    /// The run's *record*: the parameters in its `test.json`, if that file exists.
     pub record: Option<RunRecord>,
     pub workload: AnyWorkload,
     pub settings: Settings,
     /// Whether the history covers only the beginning of a run.
     pub is_truncated: bool,
-    /// The operation count in the run's stored results, if it has any.
+    /// The number of operations according to the run's stored results, or `None` if there are no stored results.
     pub operation_count: Option<u64>,
     /// A warning to print if the run did not finish.
     pub warning: Option<String>,
 }
 
 impl Input {
-    /// Resolves the options to a history and its workload.
+    /// Finds the history that `options` selects, and determines its workload. `workbench` lists the available
+    /// workloads.
     pub fn find(options: &AnalyzeOptions, workbench: &Workbench) -> Result<Input, String> {
         let path = resolve_path(options)?;
         let run = path.is_dir().then(|| RunDirectory::open(&path));
@@ -52,7 +54,7 @@ impl Input {
                 directory_of(&path).display()
             ));
         }
-        // A history file may be in a run directory, next to the run's record (`test.json`).
+        // A history file may be inside a run directory. In that case, use that run's record too.
         let parent_run = || RunDirectory::open(directory_of(&path));
         let parent_run = name.starts_with("history.").then(parent_run);
         let source = run.as_ref().or(parent_run.as_ref());
@@ -95,8 +97,8 @@ impl Input {
         })
     }
 
-    /// Returns the run's stored warnings, plus the warnings that are derived from the history. A derived warning is
-    /// omitted if a stored warning has the same kind.
+    /// Returns the warnings that were stored with the run, followed by the warnings that can be derived from the
+    /// history. A derived warning is omitted if a stored warning has the same kind.
     pub fn warnings(&self, history: &History) -> Vec<Warning> {
         let stored_warnings = self
             .run
@@ -127,6 +129,8 @@ impl Input {
 /// Returns the path of the run or history file that the options select.
 fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
     let store = options.store.as_path();
+    // `--test` is either a directory or the index of a run in the *store*, the directory of saved runs. Index 0 is the
+    // oldest run, and -1 is the newest. `find_runs` lists the newest run first.
     let index = options.test.as_deref().unwrap_or("-1");
     let path = match (&options.path, index.parse::<i64>()) {
         (Some(path), _) => path.clone(),
@@ -143,7 +147,7 @@ fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
             selected_run.cloned().ok_or_else(not_found)?
         }
     };
-    // A large run has no `history.jsonl`, but scripts may still pass that path.
+    // Eddy writes no `history.jsonl` for a large run, but scripts may still pass that path. Use `history.edn` instead.
     let edn = path.with_file_name("history.edn");
     if path.ends_with("history.jsonl") && !path.exists() && edn.is_file() {
         return Ok(edn);
@@ -174,8 +178,8 @@ fn workload_of_directory(path: &Path, workbench: &Workbench) -> Option<AnyWorklo
     names.find_map(|name| workbench.workloads.find(name.to_str()?).ok())
 }
 
-/// Returns the workload from the options, the run's record or the directory name, in that order. Returns an error if
-/// the options contradict the record.
+/// Returns the workload. Its name comes from the first source that has one: the options, the run's record, or the name
+/// of a directory in `path`. Returns an error if the options contradict the record.
 fn resolve_workload(
     options: &AnalyzeOptions,
     path: &Path,
@@ -195,7 +199,7 @@ fn resolve_workload(
     if let Some(name) = requested_name.or(recorded_name) {
         return workbench.workloads.find(name);
     }
-    // Maelstrom also names a directory after the workload: store/echo/20261125T183000.000Z.
+    // Both Eddy and Maelstrom save a run under its workload's name, as in `store/echo/20261125T183000.000Z`.
     workload_of_directory(path, workbench).ok_or_else(|| {
         let workloads = workbench.workloads.iter();
         let names: Vec<&str> = workloads.map(|workload| workload.name()).collect();

@@ -37,16 +37,16 @@ pub(super) struct AnalyzeOptions {
     )]
     test: Option<String>,
 
-    /// The store in which to look for the run
+    /// The directory that holds the stored runs
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
 
-    /// The workload [default: the one that the run's test.json names]
+    /// The workload [default: read from the run's test.json]
     #[arg(short, long, value_name = "NAME")]
     workload: Option<String>,
 
-    /// The minimum fraction of operations that must succeed: total, or a number from 0 to 1 [default:
-    /// the value of the original run]
+    /// The minimum fraction of operations that must succeed: a number from 0 to 1, or `total` for all
+    /// [default: as in the original run]
     #[arg(long, value_name = "X")]
     availability: Option<Availability>,
 
@@ -67,6 +67,7 @@ pub(super) struct AnalyzeOptions {
     pub(super) workload_options: BTreeMap<String, String>,
 }
 
+/// Runs `eddy analyze`, and returns the exit code.
 pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8> {
     let input = Input::find(options, workbench).map_err(usage_error)?;
     let history = match &input.run {
@@ -82,6 +83,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         format!("the history is truncated: it has {actual_count} of the run's {expected_count} operations. Was the disk full?")
     });
     if input.is_truncated || truncation_warning.is_some() {
+        // Treat a truncated history like an interrupted run: the verdict is unknown unless an anomaly is proven.
         results.interrupt(history.end());
     }
     let directory = input.run.as_ref().map(RunDirectory::path);
@@ -144,13 +146,13 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     Ok(results.verdict().exit_code())
 }
 
-/// Copies the run's messages, states and log lines to the report directory, because the report displays them. Returns a
-/// warning for each file that could not be copied.
+/// Copies three of the run's files to the report directory, because the report displays them: the messages, the node
+/// states and the node logs. Returns a warning for each file that could not be copied.
 fn copy_run_logs(run: Option<&RunDirectory>, report_dir: &RunDirectory) -> Vec<String> {
     let files = run.into_iter().flat_map(|run| {
         [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), report_dir.file(name)))
     });
-    // Skip existing files, because the report directory may be the run's own directory.
+    // Never overwrite a file, because the report directory may be the run's own directory.
     let files_to_copy = files.filter(|(from, to)| from.is_file() && !to.exists());
     let problems = files_to_copy.filter_map(|(from, to)| {
         let error = fs::copy(&from, &to).err()?;

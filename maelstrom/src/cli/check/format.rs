@@ -13,12 +13,12 @@ use eddy_judge::history::{Dialect, Order, Transcript};
 pub(super) struct FormatOptions {
     /// What a field means, such as key=room. The meanings are type, process, f, value, argument, answer, key, from, to,
     /// status, success, failure, indeterminate, found, condition, error, index, time, start, end, duration and ignore.
-    /// read:status=result makes the answer a status for one operation. May be repeated
+    /// With read:status=result, the field result is a status for reads only. May be repeated
     #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field)]
     field: Vec<Mapping>,
 
-    /// Which of the model's operations a name stands for, such as add=credit, or ignore=ping to leave one out. May be
-    /// repeated
+    /// Maps a name in the history to a model operation, such as add=credit. ignore=ping skips operations named ping.
+    /// May be repeated
     #[arg(long, value_name = "OPERATION=NAME", value_parser = parse_operation)]
     operation: Vec<Mapping>,
 
@@ -44,7 +44,7 @@ pub(super) struct FormatOptions {
     #[arg(long, value_name = "WHAT", value_enum)]
     increments_return: Option<IncrementReturns>,
 
-    /// What a compare-and-set returns, if that is not a flag [default: inferred]
+    /// What a compare-and-set returns instead of a success flag [default: inferred]
     #[arg(long, value_name = "WHAT", value_enum)]
     cas_returns: Option<CasAnswer>,
 
@@ -52,7 +52,7 @@ pub(super) struct FormatOptions {
     #[arg(long)]
     numbers_as_text: bool,
 
-    /// Infer nothing. If the history needs an option that was not given, the result is unknown
+    /// Infer nothing. If a needed format option is missing, the verdict is unknown
     #[arg(long)]
     strict: bool,
 }
@@ -71,7 +71,7 @@ enum CasAnswer {
     Version,
 }
 
-/// The source of the entries' order.
+/// What determines the order of a history's entries.
 #[derive(Clone, Copy, ValueEnum)]
 enum EntryOrder {
     /// Their order in the file
@@ -89,16 +89,16 @@ enum KeyLocation {
     Field,
     /// At the beginning of the value
     Value,
-    /// Nowhere: there is one object
+    /// Nowhere: there is only one object
     None,
 }
 
 /// What an increment returns.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum IncrementReturns {
-    /// The sum
+    /// The counter's new value
     Sum,
-    /// What was added
+    /// The amount added
     Argument,
 }
 
@@ -160,8 +160,8 @@ impl FormatOptions {
         }
     }
 
-    /// Returns the format options that the checker applies, because they depend on the model. The `read` method applies
-    /// the other format options while it parses the file.
+    /// Returns the format options that depend on the model. The checker applies these options. The `read` method
+    /// applies all other format options while it parses the file.
     pub fn checker_options(&self) -> Options<'static> {
         let mut options = Options::default();
         options.keys = self.keys.map(|keys| match keys {

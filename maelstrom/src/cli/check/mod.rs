@@ -1,4 +1,5 @@
-//! `eddy check`: checks a history against a model, such as a register, a queue or transactions.
+//! `eddy check`: checks a history against a model. Examples of models are a register, a queue and a transactional
+//! store.
 
 mod format;
 mod options;
@@ -31,13 +32,14 @@ pub(super) fn run(options: &CheckOptions) -> Result<u8> {
     let verdicts = outcomes
         .iter()
         .map(|(_, file_outcome)| file_outcome.verdict);
+    // A file has no verdict if it could not be read.
     if verdicts.clone().any(|verdict| verdict.is_none()) {
         return Ok(EXIT_USAGE);
     }
     Ok(verdicts.flatten().max().unwrap_or_default().exit_code())
 }
 
-/// Prints, for each file, the command-line options that select its inferred input format (its dialect).
+/// Infers the *dialect* (input format) of each file, and prints the command-line options that select that dialect.
 fn print_dialects(options: &CheckOptions) -> Result<u8> {
     for file in &options.files {
         let transcript = options.format.read(file)?;

@@ -14,7 +14,7 @@ use crate::spec::values;
 
 #[derive(Args, Clone)]
 pub(in crate::cli) struct CheckOptions {
-    /// Histories in EDN or JSON, plain or gzipped; - is standard input. Each is checked on its own
+    /// Histories in EDN or JSON, plain or gzipped, each checked separately. Use - for standard input
     #[arg(required = true, value_name = "FILE")]
     pub(super) files: Vec<PathBuf>,
 
@@ -27,7 +27,7 @@ pub(in crate::cli) struct CheckOptions {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_consistency)]
     consistency: Vec<String>,
 
-    /// Stop after this many seconds, and report what was decided until then
+    /// Stop after this many seconds, and report the results so far
     #[arg(long, value_name = "SECONDS", value_parser = values::parse_interval)]
     pub(super) timeout: Option<Duration>,
 
@@ -35,7 +35,8 @@ pub(in crate::cli) struct CheckOptions {
     #[arg(long)]
     strict_nil: bool,
 
-    /// The initial value of every register, counter, string or list, such as 0, "x" or [1 2] [default: empty, or 0]
+    /// The initial value of every register, counter, string or list, such as 0, "x" or [1 2] [default: empty; counters:
+    /// 0]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true, value_parser = parse_value)]
     initial: Option<Value>,
 
@@ -54,13 +55,13 @@ pub(in crate::cli) struct CheckOptions {
     #[command(flatten)]
     pub(super) format: FormatOptions,
 
-    /// Print the options that select the inferred format, one line per file, instead of checking
+    /// Instead of checking, print each file's inferred format as a line of options
     #[arg(long, conflicts_with_all = ["json", "timeout"], help_heading = FORMAT_HEADING)]
     pub(super) print_dialect: bool,
 }
 
 impl CheckOptions {
-    /// Returns the options of the checker.
+    /// Converts these arguments to the checker's options.
     pub(super) fn checker_options(&self) -> Options<'static> {
         let mut options = self.format.checker_options();
         options.consistency = self.consistency.clone();
@@ -68,6 +69,7 @@ impl CheckOptions {
         options.initial = self.initial.clone().unwrap_or_default();
         options.overdrafts = self.overdrafts;
         options.total = self.total;
+        // Only the JSON output shows the details of valid keys, so the checker may otherwise skip them.
         options.verdicts_only = !self.json;
         options
     }
@@ -116,7 +118,7 @@ fn parse_consistency(name: &str) -> Result<String, String> {
     Err(format!("did you mean {}?", suggestion.unwrap_or_default()))
 }
 
-/// Returns the end of the help text, with the models, examples and exit codes.
+/// Returns the last part of the help text, which lists the models, examples and exit codes.
 pub(in crate::cli) fn help() -> String {
     let mut text = "Models:\n".to_owned();
     for model in &MODELS {

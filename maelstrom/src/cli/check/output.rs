@@ -9,7 +9,8 @@ use serde_json::{Value as Json, json};
 
 use super::worker::FileOutcome;
 
-/// Formats the outcome for one file. The first line has the file name and verdict, and the explanation follows.
+/// Formats the outcome for one file. The first line has the file name and the verdict. The explanation and any notes
+/// follow on indented lines.
 pub(super) fn to_text(file: &Path, model: &NamedModel, outcome: &FileOutcome) -> String {
     let verdict = outcome.verdict.map_or("not judged", Verdict::name);
     let mut text = format!("{}: {verdict}", file.display());
@@ -43,6 +44,7 @@ pub(super) fn to_json(model: &NamedModel, outcomes: &[(&PathBuf, FileOutcome)]) 
             "results": outcome.results,
         })
     });
+    // The overall verdict is the most severe one, which is the maximum.
     let verdicts = outcomes.iter().filter_map(|(_, outcome)| outcome.verdict);
     json!({
         "verdict": verdicts.max().unwrap_or(Verdict::Unknown).name(),

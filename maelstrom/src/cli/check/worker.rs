@@ -1,4 +1,5 @@
-//! Checks files on another thread, so that `--timeout` can report partial results.
+//! Checks history files on a separate thread, so that the main thread can report partial results when `--timeout`
+//! expires.
 
 #![allow(
     clippy::disallowed_methods,
@@ -17,15 +18,16 @@ use serde_json::{Value as Json, json};
 
 use super::CheckOptions;
 
-/// The stack size of the checker thread. Values in a history may be nested hundreds of levels deep.
+/// The stack size of the checker thread. The stack is large because values in a history may be nested hundreds of
+/// levels deep.
 const STACK_BYTES: usize = 64 << 20;
 
 /// A progress report from the checker thread.
 enum Report {
     /// The verdict for one key of the current history.
     Key(String, Verdict),
-    /// No anomaly was found in the current history, and a long search for a valid order of its operations is starting.
-    /// If the timeout expires during this search, the history is reported as valid, with a caveat.
+    /// The checker has found no anomaly in the current history, and is starting a long search for a valid order of the
+    /// operations. If the timeout expires during this search, the history is reported as valid, with a caveat.
     Searching,
     /// The check of the current history has finished.
     Done(FileOutcome),
@@ -36,19 +38,22 @@ enum Report {
 pub(super) struct FileOutcome {
     /// `None` if the file could not be read.
     pub verdict: Option<Verdict>,
+    /// The number of operations in the history.
     pub operations: usize,
     /// Why the history is not valid, or why it has no verdict.
     pub explanation: Option<String>,
-    /// The checker's assumptions, and the options that override them.
+    /// Notes on the checker's assumptions, and on the command-line options that override those assumptions.
     pub remarks: Vec<String>,
+    /// The anomalies that the checker found, as a JSON array.
     pub findings: Json,
+    /// The checker's full analysis. It is null unless `--json` is given.
     pub results: Json,
 }
 
 impl CheckOptions {
     fn check_files(&self, reports: &Sender<(usize, Report)>) {
         for (file_index, file) in self.files.iter().enumerate() {
-            // Ignore a failed send. The receiver is dropped after the timeout.
+            // Ignore a failed send, which happens if the receiver was dropped after the timeout.
             let report = |report| drop(reports.send((file_index, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
             let on_search = || report(Report::Searching);
@@ -69,7 +74,8 @@ impl CheckOptions {
         options.on_key = Some(on_key);
         options.on_search = Some(on_search);
         let analysis = self.model.check_transcript(transcript, &options);
-        // A history with a single register uses a synthetic key, so hide that key from the user.
+        // If a history has only one register, the checker gives it the internal key `:register`. Hide that key from the
+        // user.
         let explanation = analysis
             .explanation()
             .map(|text| text.replace("key :register", "the register"));
@@ -111,8 +117,8 @@ impl Worker {
         })
     }
 
-    /// Waits for the outcome of the file at `file_index`. After the timeout, returns a verdict based on the keys
-    /// decided so far.
+    /// Waits for the outcome of the file at `file_index`. If the timeout expires first, returns an outcome based on the
+    /// progress reports so far.
     pub fn wait_for_outcome(&self, file_index: usize) -> FileOutcome {
         let Worker {
             reports,
@@ -122,6 +128,7 @@ impl Worker {
         let (mut valid_key_count, mut invalid_key, mut is_searching) = (0, None, false);
         loop {
             match reports.recv_timeout(timeout.saturating_sub(start_time.elapsed())) {
+                // Ignore late reports about an earlier file. The wait for that file has already timed out.
                 Ok((report_index, _)) if report_index < file_index => {}
                 Ok((_, Report::Done(file_outcome))) => return file_outcome,
                 Ok((_, Report::Key(key, Verdict::Invalid))) => invalid_key = Some(key),

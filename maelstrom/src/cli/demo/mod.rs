@@ -15,8 +15,8 @@ use crate::seed::Seed;
 use crate::spec::{Output, TestSpec, Verbosity};
 use eddy_bench::stderr::eprint_line;
 
-/// The test options for both the broken and the fixed node. A time limit of a few seconds is enough, because the bug
-/// affects nearly every value.
+/// The test options for both the broken and the fixed node. The bug affects nearly every broadcast value, so a test of
+/// a few seconds is enough to reveal it.
 const OPTIONS: &str =
     "-w broadcast --node-count 5 --topology line --time-limit 3 --rate 30 --latency 20";
 
@@ -57,11 +57,13 @@ pub(super) enum DemoNode {
     FixedBroadcast,
 }
 
-/// Runs this process as a node. Standard output then carries the node's messages, so nothing else may be written to it.
+/// Runs this process as one of the demo nodes. The node sends its messages on standard output, so nothing else may be
+/// printed there.
 pub(super) fn run_as_node(name: DemoNode) -> ExitCode {
     nodes::run(name == DemoNode::FixedBroadcast)
 }
 
+/// Runs the demo and returns the exit code, which is 0 if the broken node fails and the fixed node passes.
 pub(super) fn run(workbench: &Workbench) -> Result<u8> {
     print(INTRODUCTION);
     let broken_run = test_node("broken-broadcast", workbench)?;

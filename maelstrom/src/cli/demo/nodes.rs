@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-/// A request from a client or a neighbor.
+/// A request from a client or a neighbor. In Maelstrom's protocol, a broadcast value is called a `message`.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
@@ -29,7 +29,8 @@ enum Reply {
 /// A node that sends each new value to its neighbors.
 #[derive(Default)]
 struct Broadcast {
-    /// Whether the node also forwards values from neighbors. Without forwarding, a value travels only one hop.
+    /// Whether the node forwards the values that it receives from neighbors. Without forwarding, a value travels only
+    /// one hop.
     forwards_values: bool,
     neighbors: RefCell<Vec<String>>,
     /// Every value received.
@@ -50,7 +51,8 @@ impl Broadcast {
         }
         self.values.borrow_mut().push(message.clone());
         let is_from_client = !cx.nodes().iter().any(|node| **node == *cx.sender());
-        // The bug: in the broken node, `forwards_values` is false, so only values from clients are sent on.
+        // This is the demo's bug. In the broken node, `forwards_values` is false, so the node never forwards a value
+        // that came from a neighbor.
         if is_from_client || self.forwards_values {
             for neighbor in self.neighbors.borrow().iter() {
                 if *neighbor != *cx.sender() {

@@ -1,7 +1,7 @@
 //! `eddy live NAME`: runs one of this project's solutions as an interactive cluster in virtual time.
 //!
-//! The solutions are not linked into Eddy. They are in the program `glomers-book`, which is installed next to `eddy`.
-//! That program reads one simulation request per line and writes one response per line.
+//! The solutions are not linked into Eddy. They are in a separate program, `glomers-book`, which is installed next to
+//! `eddy`. That program reads simulation requests from stdin and writes responses to stdout, one per line.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -16,15 +16,17 @@ use crate::spec::TestConfig;
 
 const PROGRAM: &str = "glomers-book";
 
-/// The default latency in milliseconds. It is long enough to make in-flight messages visible on a timeline that spans
-/// several seconds.
+/// The default network latency in milliseconds. It is long enough to make in-flight messages visible on a timeline that
+/// spans several seconds.
 const LATENCY_MS: u64 = 50;
 
-/// Aliases that map an algorithm's name to the challenge that demonstrates it.
+/// Pairs of an algorithm and the challenge that demonstrates it. The algorithm's name is an alias for the challenge.
 const ALGORITHM_ALIASES: [(&str, &str); 1] = [("raft", "lin-kv")];
 
-/// Shows the challenge named by the first argument. The challenge's lesson develops its solution in steps, and the
-/// optional second argument selects the step to show first.
+/// Serves a web page that simulates a challenge.
+///
+/// `options.node_args` holds the challenge's name and, optionally, a step. Each challenge has a lesson that develops a
+/// solution in steps, and the page starts at the given step.
 ///
 /// # Errors
 ///
@@ -48,6 +50,7 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         );
     };
     let latency = options.latency.filter(|latency| *latency > 0);
+    // The page sends these simulation parameters with every request, and the user can change them.
     let question = json!({
         "challenge": name,
         "latency_ms": latency.unwrap_or(LATENCY_MS),

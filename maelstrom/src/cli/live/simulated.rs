@@ -11,20 +11,23 @@ use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
 use eddy_bench::host::{Interrupts, SupervisedHost};
 
-/// Shows the cluster in a browser until Ctrl-C. The browser requests simulated runs as the user changes the faults. At
-/// the end, repeats and stores the last of these runs, and returns its exit code.
+/// Shows the cluster in a browser until the user presses Ctrl-C. Each time the user issues a command, such as injecting
+/// a fault, the browser requests a new simulated run. After Ctrl-C, this function replays the last run, stores its
+/// results, and returns its exit code.
 pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u8> {
     SupervisedHost::check_available()?;
     let interrupts = Interrupts::watch()?;
     let options = &spec.config;
     let seed = options.first_seed();
+    // The default `Reduction` removes nothing, so this lists all of the test's scheduled commands.
     let commands = Reduction::default().kept_commands(spec.commands.clone().unwrap_or_default());
     let first_request = RunRequest {
         commands: commands
             .iter()
             .map(|command| command.to_line() + "\n")
             .collect(),
-        // Omit a seed that is too large for a JavaScript number. The run then uses the test's own seed.
+        // Omit the seed if it is too large for a JavaScript number. The run still uses that seed, because `seed_of`
+        // falls back to it.
         seed: Some(seed.0).filter(|seed| *seed < 1 << f64::MANTISSA_DIGITS),
         seconds: options
             .time_limit
@@ -49,7 +52,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
     Ok(finished.results.verdict().exit_code())
 }
 
-/// Returns the test with the commands and the time limit that the browser requested.
+/// Returns a copy of `spec` that has the commands and the time limit from the browser's request.
 fn spec_with_parameters(spec: &TestSpec, parameters: &RunParameters) -> TestSpec {
     let mut test = spec.clone();
     test.commands = Some(parameters.commands.clone());

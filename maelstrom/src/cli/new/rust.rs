@@ -1,10 +1,10 @@
-//! Generates the Rust starter, which is a crate that contains a node, a simulation test and a suite file.
+//! Generates the Rust starter project: a crate that contains a node, a simulation test and a `suites.toml` file.
 
 use std::path::{Path, PathBuf};
 
 use super::Starter;
 
-/// The source of the `glomers` and `eddy-bench` dependencies.
+/// Where the generated crate gets its `glomers` and `eddy-bench` dependencies from.
 pub(super) enum Source {
     /// The URL of a Git repository.
     Git(String),
@@ -13,7 +13,8 @@ pub(super) enum Source {
 }
 
 impl Source {
-    /// Returns the source given with `--glomers`, or by default the repository that Eddy was built from.
+    /// Parses `argument`, the value of `--glomers`. Without that option, returns the repository that Eddy was built
+    /// from.
     pub fn find(argument: Option<&str>) -> Result<Source, String> {
         match argument {
             Some(address) if address.contains("://") => Ok(Source::Git(address.to_owned())),
@@ -30,7 +31,7 @@ impl Source {
 
     fn from_eddy_build() -> Option<Source> {
         let repository = env!("CARGO_PKG_REPOSITORY");
-        // The `.invalid` domain is a placeholder that never resolves (RFC 2606).
+        // A URL in the `.invalid` domain is only a placeholder, because that domain never resolves (RFC 2606).
         if !repository.is_empty() && !repository.contains(".invalid/") {
             return Some(Source::Git(repository.to_owned()));
         }
@@ -43,8 +44,8 @@ impl Source {
         Some(Source::Clone(directory))
     }
 
-    /// Returns the `git` or `path` key of a Cargo dependency. The parameter `path` is the crate's directory within a
-    /// clone, and is empty for the root crate.
+    /// Returns the `git = "..."` or `path = "..."` part of a dependency in `Cargo.toml`. `path` is the crate's
+    /// directory within the repository, and is empty for the root crate.
     fn dependency(&self, path: &str) -> String {
         let (key, location) = match self {
             Source::Git(address) => ("git", address.clone()),
@@ -80,7 +81,7 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
         "../../../starters/rust": "src/lib.rs" "src/main.rs" "tests/simulated.rs" "suites.toml" "manifest.toml";
     };
     let instantiate = |(path, text)| match path {
-        // The template is not named `Cargo.toml`, so that Cargo ignores it in this repository.
+        // The template has a different name so that Cargo does not mistake it for a manifest of this repository.
         "manifest.toml" => ("Cargo.toml", fill_template(text)),
         path => (path, fill_template(text)),
     };

@@ -1,4 +1,5 @@
-//! `eddy test 3c`: runs a built-in suite on the user's program.
+//! Implements `eddy test CHALLENGE`, such as `eddy test 3c`. The command runs the challenge's built-in test suites on
+//! the user's program.
 
 use std::path::Path;
 
@@ -21,16 +22,18 @@ use crate::views::{junit, seeds};
 
 /// If the first positional argument names a challenge, removes the argument and returns the challenge.
 ///
-/// Maelstrom passes positional arguments to the node, so with `-w` only the argument right after `test` can be a
-/// challenge.
+/// If the user selects a workload with `-w`, positional arguments go to the node program, as they do in Maelstrom. In
+/// that case, a challenge is recognized only if its name comes directly after `test`.
 ///
 /// # Errors
 ///
-/// Returns an error if that argument is neither a challenge nor a file, or if a second challenge follows it.
+/// Returns an error if the first positional argument is neither a challenge nor a file, or if a second challenge
+/// follows it.
 pub(super) fn take_challenge_argument(
     command: &mut TestCommand,
     workbench: &Workbench,
 ) -> Result<Option<Challenge>> {
+    // `words` holds the positional arguments.
     let TestArgs { words, config, .. } = &mut command.args;
     let Some(name) = words.first() else {
         return Ok(None);
@@ -42,8 +45,8 @@ pub(super) fn take_challenge_argument(
     let looks_like_challenge = is_first || name.starts_with(|c: char| c.is_ascii_digit());
     let mut suites = match Suite::named(name) {
         Ok(suites) => suites,
-        // `--swarm` samples the cluster, the load and the faults from each seed. It needs no official options, so it
-        // also accepts a workload that has no suite.
+        // `--swarm` generates a random cluster, load and faults for each seed. It does not need a suite's options, so
+        // it also accepts the name of a workload that has no suite.
         Err(_) if config.swarm && workbench.workloads.find(name).is_ok() => {
             vec![Suite::of_workload(name)]
         }
@@ -72,7 +75,8 @@ pub(super) fn take_challenge_argument(
     }))
 }
 
-/// Runs the suites, prints the results, and returns the exit code.
+/// Runs the challenge's suites, prints the results, and returns the exit code. `bench` is the test harness that the
+/// user chose, or `None` to choose one automatically.
 pub(super) fn run(
     challenge: &Challenge,
     config: &TestConfig,
@@ -108,7 +112,7 @@ pub(super) fn run(
     }
     let start_time = ZonedDateTime::now();
     let results = harness.run()?;
-    // If there are several challenges, show details for the first unsolved challenge.
+    // Show details for only one suite: the first that did not pass, or the last if all passed.
     let detail_index = results
         .iter()
         .position(|result| !result.is_passing())
@@ -132,7 +136,8 @@ pub(super) fn run(
     let seed_to_shrink = failed_run
         .and_then(|run| run.seed)
         .filter(|_| reporting.shrink);
-    // If a run is about to be shrunk, omit its details, because the shrunk run reports the same failure.
+    // Shrinking reduces a failed run to a minimal example and reports the same failure again. So if a run is about to
+    // be shrunk, omit its details here.
     screen.print(seed_to_shrink.is_none().then_some(detail_index));
     let cases = junit::cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;

@@ -1,4 +1,5 @@
-//! `eddy test`: runs a challenge with its official options, or a workload with custom options.
+//! `eddy test`: tests a node program. The test is either a Gossip Glomers challenge with its official options, or a
+//! workload with custom options.
 
 mod challenge;
 mod watch;
@@ -20,13 +21,13 @@ pub(super) const USAGE: &str = "\
 eddy test <CHALLENGE> --bin <FILE> [OPTIONS] [-- <ARGS>...]
        eddy test -w <NAME> --bin <FILE> [OPTIONS] [-- <ARGS>...]";
 
-/// The text after the options in `eddy test -h`.
+/// The text that `eddy test -h` prints below the list of options.
 pub(super) const SHORT_HELP: &str = "\
 Examples:
   eddy test 3c --bin ./my-node --watch
   eddy test 4 --bin /usr/bin/python3 -- node.py";
 
-/// The text after the options in `eddy test --help`.
+/// The text that `eddy test --help` prints below the list of options.
 pub(super) const LONG_HELP: &str = "\
 A challenge sets the workload, the nodes, the load, the latency and the faults. Your options replace its own.
 Without a challenge, the workload is lin-kv unless -w names another.
@@ -69,20 +70,21 @@ pub(super) struct TestCommand {
     #[command(flatten)]
     pub args: TestArgs,
 
-    /// Run again whenever the program, or a file among its arguments, changes
+    /// Run again whenever the program or any of its file arguments changes
     #[arg(long, display_order = 1)]
     watch: bool,
 
-    /// The test harness [default for a challenge or a swarm: simulated if possible, otherwise eddy; with -w: eddy]
+    /// The test harness [default: `eddy`, but a challenge or --swarm uses `simulated` if possible]
     #[arg(long, value_enum, help_heading = "Runs and seeds")]
     bench: Option<Bench>,
 
-    /// The word of the command line after `test`.
+    /// The command-line argument that directly follows `test`, such as `3c` in `eddy test 3c`.
     #[arg(skip)]
     pub first_word: OsString,
 }
 
-/// Limits `eddy test -h` to the options without a heading, so that it fits on a screen.
+/// Hides the advanced options from `eddy test -h`, so that the short help fits on one screen. An option counts as
+/// advanced if it has a `help_heading`.
 pub(super) fn with_short_help(command: clap::Command) -> clap::Command {
     command
         .mut_args(|option| {
@@ -97,6 +99,7 @@ pub(super) fn with_short_help(command: clap::Command) -> clap::Command {
         })
 }
 
+/// Runs `eddy test`, and returns the exit code.
 pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8> {
     let challenge =
         challenge::take_challenge_argument(&mut command, workbench).map_err(usage_error)?;
@@ -110,6 +113,7 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
         ));
     }
     if reporting.shrink {
+        // Reject an invalid `EDDY_SHRINK` variable now, before any test runs.
         shrink_budget().map_err(usage_error)?;
     }
     let bench = command.bench;

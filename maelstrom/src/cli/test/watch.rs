@@ -11,12 +11,12 @@ use crate::exit::EXIT_CRASH;
 use crate::run::housekeeping::{PreviousRuns, warn_if_store_is_large};
 use crate::spec::{TestConfig, stamps};
 
-/// How often the files are polled. A change counts only after the files have been stable for this long, so that a
-/// partially written program does not run.
+/// How often the watched files are polled. A change counts only after the files have been stable for this long, so that
+/// a partially written program does not run.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Runs a test, and reruns it whenever its program changes, until the user interrupts this process. Returns the exit
-/// code of the last test. When a test has stored new runs, the previous test's runs are deleted.
+/// Runs a test, and reruns it whenever the node's program changes, until the user interrupts this process. Returns the
+/// exit code of the last test. Once a rerun has stored its output, the previous test's output is deleted.
 ///
 /// # Errors
 ///
@@ -27,13 +27,14 @@ pub(super) fn run_on_every_change(
 ) -> Result<u8> {
     let interrupts = Interrupts::watch()?;
     let program = config.program();
-    // A file's stamp is its size and modification time. The program's stamp is first, then one per node argument.
+    // A *stamp* consists of a file's size and modification time. The list starts with the program's stamp, followed by
+    // one entry for each node argument.
     let mut tested_stamps = stamps(config);
     let mut code = run_test()?;
     let mut previous_runs = PreviousRuns::default();
-    // A node argument may name a file, which is watched too. If such a file changes during the first test, or during
-    // two tests in a row, assume that the node itself writes to it, and ignore the change. A change during a single
-    // later test is treated as an edit by the user.
+    // If a node argument is the path of a file, that file is watched too. However, the node itself may write to the
+    // file, and such a change must not trigger a rerun. A change is attributed to the node if it happens during the
+    // first test, or if the file also changed during the previous test. Any other change counts as an edit by the user.
     let mut changed_in_previous_test = vec![true; config.node_args.len()];
     while !interrupts.arrived() {
         previous_runs.delete_if_superseded();

@@ -1,4 +1,5 @@
-//! `eddy test -w NAME`: runs a workload with custom options, and reports the verdict with Maelstrom's exit codes.
+//! `eddy test -w NAME`: runs a workload with the user's options. The exit code reports the verdict, with the same
+//! values as in Maelstrom.
 
 use anyhow::{Result, bail};
 use eddy_bench::host::{Interrupts, SupervisedHost};
@@ -18,6 +19,10 @@ use crate::suite::Suite;
 use crate::views::junit;
 use crate::views::seeds::{Report, format_seed_table};
 
+/// Runs the test and returns the exit code.
+///
+/// `bench` is the value of `--bench`, which selects the test harness: Eddy in real time, Eddy in simulation, or
+/// Maelstrom. `workbench` holds the available workloads and faults.
 pub(super) fn run(
     mut config: TestConfig,
     bench: Option<Bench>,
@@ -39,7 +44,7 @@ pub(super) fn run(
         }
         _ => {}
     }
-    // Report a missing program before any conflict between options.
+    // Check the program under test first, so that a missing program is reported before the errors below.
     config.command()?;
     if config.is_simulated() {
         SupervisedHost::check_available()?;
@@ -55,6 +60,7 @@ pub(super) fn run(
     let task = Task {
         suite: Suite::of_workload(config.workload()),
         config,
+        // `Survey` runs many seeds and counts their failures. `Show` prints each run to the console.
         purpose: if has_seeds {
             Purpose::Survey
         } else {
@@ -62,21 +68,24 @@ pub(super) fn run(
         },
     };
     let harness = Harness::choose(&[task], request, workbench)?;
+    // A *swarm* searches for a failure in many short random runs. If real time was chosen automatically for a swarm,
+    // tell the user why. There is only one job, because there is only one task.
     if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {
         eprint_line(&harness.announcement);
     }
-    // An option that has no effect causes a warning rather than an error. Maelstrom accepts such options, and scripts
-    // that pass them must keep working.
+    // An option that has no effect gets a warning, not an error. Maelstrom accepts such options, and existing scripts
+    // that use them must keep working.
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
     if reporting.shrink && has_seeds && harness.jobs[0].bench != Bench::Simulated {
         return Err(usage_error(SHRINK_NEEDS_SIMULATION));
     }
-    // Handle signals from the first run until the last report is written.
+    // Catch signals such as Ctrl-C for the rest of this function, which covers all runs and all reports.
     let _interrupts = Interrupts::watch()?;
     let (job, start_time) = (&harness.jobs[0], ZonedDateTime::now());
-    // Until all runs have finished, the JUnit report includes a placeholder error, so that CI fails if Eddy is killed.
+    // While `is_incomplete` is true, the JUnit report includes a placeholder error. That error makes CI fail if Eddy is
+    // killed before all runs have finished.
     let write_junit = |runs: &[RunResult], is_incomplete: bool| {
         let cases = junit::seed_cases(job, runs, is_incomplete);
         junit::write(
@@ -93,6 +102,7 @@ pub(super) fn run(
     if !has_seeds {
         return Ok(maelstrom_exit_code(&result));
     }
+    // If the last run failed without revealing a bug in the program, report an error instead of a verdict.
     if let Some(last_run) = runs
         .last()
         .filter(|run| run.has_failed() && run.bug_reason().is_none())

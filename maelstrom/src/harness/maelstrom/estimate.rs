@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use crate::harness::job::Job;
 
-/// The time that a run needs in addition to its time limit, for JVM startup, the final reads and the analysis. This is
-/// the mean over the eight broadcast suites, measured on two idle cores.
+/// The time that a run needs in addition to its time limit. It covers JVM startup, the final reads and the analysis.
+/// The value is the mean overhead of the eight broadcast test suites, measured on two idle cores.
 const OVERHEAD: Duration = Duration::from_secs(20);
 
 /// Tracks the progress of sequential runs.
@@ -13,13 +13,14 @@ const OVERHEAD: Duration = Duration::from_secs(20);
 pub struct Estimate {
     /// When the first run started.
     start_time: Option<Instant>,
-    /// The total expected duration of the runs that have started, in seconds.
+    /// The sum of the expected durations of all runs started so far, in seconds.
     expected_elapsed_s: f64,
 }
 
 impl Estimate {
-    /// Records the start of a run, and returns the remaining time as text. `jobs` lists the unfinished jobs. The run
-    /// belongs to the first job, and `run_index` is its zero-based index within that job.
+    /// Records the start of a run, and returns the remaining time as text. A *job* is a test that runs once for each of
+    /// its seeds, and `jobs` lists the unfinished jobs. The new run belongs to `jobs[0]`, and `run_index` is the run's
+    /// zero-based index within that job.
     pub fn record_run_start(&mut self, jobs: &[&Job], run_index: usize, now: Instant) -> String {
         let expected_s = |job: &Job| (job.spec.settings.time_limit + OVERHEAD).as_secs_f64();
         let total_s: f64 = jobs
@@ -32,8 +33,8 @@ impl Estimate {
     }
 
     /// Records the start of a run that should take `run_s` seconds, and returns the remaining time as text.
-    /// `remaining_s` is the expected duration of this run and all later runs. That estimate is scaled by the ratio of
-    /// actual to expected duration in the finished runs.
+    /// `remaining_s` is the expected duration of this run and all later runs. It is corrected by the slowdown observed
+    /// so far: if the finished runs took twice as long as expected, the estimate doubles.
     fn advance(&mut self, run_s: f64, remaining_s: f64, now: Instant) -> String {
         let slowdown = self.start_time.map_or(1.0, |start_time| {
             (now - start_time).as_secs_f64() / self.expected_elapsed_s
@@ -60,6 +61,7 @@ mod tests {
     )]
     fn estimate_adapts_to_observed_run_durations() {
         let (mut estimate, start_time) = (Estimate::default(), Instant::now());
+        // Each run is expected to take 40 s. The first run actually takes 80 s, and the second takes 4 s.
         for (elapsed_s, remaining_s, expected) in [
             (0, 320.0, "about 5 min left"),
             (80, 280.0, "about 9 min left"),

@@ -7,23 +7,24 @@ use anyhow::{Result, bail};
 use eddy_bench::host::is_executable;
 use eddy_bench::text::list;
 
-/// The path where `maelstrom/install-upstream` installs Maelstrom, relative to the project root.
+/// The path of the launcher that `make maelstrom` installs, relative to the project root. A *launcher* is the script or
+/// JAR file that starts Maelstrom.
 const INSTALL_PATH: &str = "maelstrom/upstream/maelstrom/maelstrom";
 
-/// Advice for when Maelstrom is not installed.
+/// The advice to print if Maelstrom is not installed.
 pub const INSTALL_ADVICE: &str = "Install it with `make maelstrom`, name its launcher or its maelstrom.jar with MAELSTROM=FILE, \
      or use Eddy instead with BENCH=eddy or --bench eddy";
 
-/// The environment variable that disables the check for required tools. It is meant for launchers that provide their
-/// own tools, for example in a container.
+/// The environment variable that disables the check for required tools. It is meant for launchers that bring their own
+/// tools, such as a script that runs Maelstrom in a container.
 const SKIP_CHECKS_VAR: &str = "MAELSTROM_SKIP_CHECKS";
 
 /// An external program that Maelstrom depends on.
 #[derive(Debug)]
 pub struct Tool {
     program: &'static str,
-    /// The flag that prints the tool's version. Finding the executable is not enough, because macOS ships `java` and
-    /// `git` stubs that fail when run.
+    /// The flag that prints the tool's version. Eddy runs the tool with this flag to check that it works. Finding the
+    /// executable is not enough, because macOS ships `java` and `git` stubs that fail when run.
     version_flag: &'static str,
     debian_package: &'static str,
     homebrew_package: &'static str,
@@ -44,7 +45,7 @@ const GIT: Tool = Tool {
     homebrew_package: "git",
 };
 
-/// Gnuplot is required because Maelstrom reports every verdict as unknown if plotting fails.
+/// Gnuplot is required because Maelstrom draws plots for every run. If plotting fails, the verdict is `unknown`.
 const GNUPLOT: Tool = Tool {
     program: "gnuplot",
     version_flag: "--version",
@@ -76,14 +77,14 @@ impl Tool {
 pub struct MissingTools(Vec<&'static Tool>);
 
 impl MissingTools {
-    /// Describes the problem in a clause that can be embedded in a sentence.
+    /// Describes the missing tools. The text has no final period, so it can be embedded in a longer sentence.
     pub fn cause(&self) -> String {
         let programs = list(self.0.iter().map(|tool| tool.program.to_owned()));
         let verb = if self.0.len() == 1 { "does" } else { "do" };
         format!("Maelstrom needs {programs}, which {verb} not run here")
     }
 
-    /// Returns an error with the cause and installation advice.
+    /// Returns an error that names the missing tools and explains how to install them.
     pub fn to_error(&self) -> anyhow::Error {
         let debian_packages: Vec<&str> = self.0.iter().map(|tool| tool.debian_package).collect();
         let homebrew_packages: Vec<&str> =
@@ -102,7 +103,7 @@ impl MissingTools {
 /// How a Maelstrom installation was found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// The `MAELSTROM` variable points to it.
+    /// The `MAELSTROM` environment variable points to it.
     EnvVar,
     /// `make maelstrom` installed it.
     Installed,
@@ -119,11 +120,12 @@ pub struct Maelstrom {
 }
 
 impl Maelstrom {
-    /// Looks for Maelstrom in the `MAELSTROM` variable, then where `make maelstrom` installs it, then on the `PATH`.
+    /// Looks for Maelstrom in three places, in this order: the path in the `MAELSTROM` environment variable, the
+    /// directory that `make maelstrom` installs to, and the `PATH`. Returns `None` if Maelstrom is not found.
     ///
     /// # Errors
     ///
-    /// Returns an error if the variable points to a path without Maelstrom.
+    /// Returns an error if `MAELSTROM` is set, but there is no launcher at that path.
     pub fn find() -> Result<Option<Maelstrom>> {
         let with_origin = |launcher: Option<PathBuf>, origin| {
             Some(Maelstrom {
@@ -163,7 +165,8 @@ impl Maelstrom {
         if std::env::var_os(SKIP_CHECKS_VAR).is_some_and(|value| !value.is_empty()) {
             return Ok(());
         }
-        // The launcher in a Maelstrom release uses the `java` on the PATH. Any other launcher may bundle its own JVM.
+        // A JAR file or an official Maelstrom release uses the `java` on the `PATH`. Any other launcher may bundle its
+        // own JVM, so do not require Java for it.
         let is_release = self.launcher.with_file_name("lib/maelstrom.jar").is_file();
         let needs_java = self.is_jar() || is_release || self.origin == Origin::Installed;
         let needs_dot = workloads

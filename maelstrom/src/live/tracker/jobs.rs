@@ -1,4 +1,5 @@
-//! Tracks the queue length and the load of each worker in the `jobs` workload.
+//! Tracks the queue length and the utilization of each node in the `jobs` workload. Every node is a *worker*, but a job
+//! may run on a different node than the one that it was submitted to.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,12 +10,12 @@ use crate::history::{Kind, Operation};
 use crate::live::metrics::drop_old_entries;
 use crate::workload::{Capacity, Settings};
 
-/// The window over which the load is computed.
+/// The length of the sliding window over which utilization is computed.
 const WINDOW: Duration = Duration::from_secs(3);
 
 pub(super) struct JobTracker {
     workers: Vec<Worker>,
-    /// The completion time, the worker index and the service time of each recent job.
+    /// The recently completed jobs, as `(completion time, worker index, service time)` tuples.
     recent_jobs: VecDeque<(Duration, usize, Duration)>,
 }
 
@@ -23,6 +24,7 @@ struct Worker {
     capacity: Capacity,
     /// The number of jobs that were submitted to this node and have not completed yet.
     pending_count: u64,
+    /// The number of jobs that this node has run to completion.
     completed_count: u64,
 }
 
@@ -44,7 +46,6 @@ impl JobTracker {
         }
     }
 
-    /// Returns the index of a worker.
     fn index_of(&self, worker_name: &str) -> Option<usize> {
         self.workers
             .iter()
@@ -56,8 +57,8 @@ impl JobTracker {
         drop_old_entries(&mut self.recent_jobs, |(at, ..)| *at < window_start);
     }
 
-    /// Returns the fraction of a worker's slots that were in use during the last `WINDOW`. A slot runs one job at a
-    /// time.
+    /// Returns the average fraction of a worker's slots that were in use during the last `WINDOW`. A slot runs one job
+    /// at a time.
     fn load(&self, index: usize) -> f64 {
         let worker_jobs = self
             .recent_jobs

@@ -1,4 +1,4 @@
-//! Tracks the last successful operation on each register.
+//! Tracks the last successful operation on each register, for the live view of a running cluster.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use super::{Row, Table, Tracker, format_age};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The maximum number of registers that are shown. The most recently used registers are preferred.
+/// The table shows at most this many registers. If there are more, it shows the most recently used ones.
 const DISPLAYED_REGISTERS_MAX: usize = 8;
 
 #[derive(Default)]

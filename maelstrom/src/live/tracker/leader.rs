@@ -1,4 +1,4 @@
-//! Tracks the leader that each node reports.
+//! Tracks each node's latest answer to "Who is the leader?", for the live view of a running cluster.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use super::{NodeSummary, Row, Table, Tracker, format_age};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// Replies older than this are ignored when determining the current leader.
+/// Only replies up to this age are used to determine the current leader.
 const REPLY_AGE_MAX: Duration = Duration::from_secs(3);
 
 pub(super) struct LeaderTracker {
@@ -47,6 +47,7 @@ impl Tracker for LeaderTracker {
 
     fn node_summary(&self, node: &str) -> Option<NodeSummary> {
         let reply = self.last_replies.get(node)?;
+        // The live view draws each node as a gauge. The leader's gauge is full, and all others are empty.
         let (fill_fraction, text) = match &reply.reported_leader {
             Some((leader, term)) if leader == node => (1.0, format!("leads, {term}")),
             Some((leader, term)) => (0.0, format!("→ {leader}, {term}")),

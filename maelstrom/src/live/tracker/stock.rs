@@ -1,5 +1,5 @@
-//! Tracks the stock of each product in two ways: as reported by the nodes, and as computed from acknowledged
-//! operations.
+//! Tracks the stock of each product in the `orders` workload. The tracker computes the stock from the acknowledged
+//! restocks and orders, and shows it next to the stock that a node last reported.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,13 +8,13 @@ use super::{Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The maximum number of products that are shown.
+/// The maximum number of products in the table.
 const DISPLAYED_PRODUCTS_MAX: usize = 12;
 
 #[derive(Default)]
 pub(super) struct StockTracker {
     products: BTreeMap<String, Product>,
-    /// The IDs of the restocks and orders that were already counted, so that a retry is not counted twice.
+    /// The IDs of the restocks and orders that have been counted. The set prevents a retry from being counted twice.
     counted_ids: BTreeSet<String>,
 }
 
@@ -22,7 +22,7 @@ pub(super) struct StockTracker {
 struct Product {
     restocked: i64,
     sold: i64,
-    /// The last stock level that was read, and the node that returned it.
+    /// The stock level that the most recent read returned, and the node that served that read.
     last_read: Option<(i64, String)>,
 }
 
@@ -47,6 +47,7 @@ impl Tracker for StockTracker {
                 if !self.mark_counted("order", string_field("order")) {
                     return;
                 }
+                // Each line of an order is a pair of a product and a quantity.
                 let lines = completion.value.get("lines").and_then(Value::as_seq);
                 for line in lines.unwrap_or_default() {
                     if let Some([Value::Str(product), quantity]) = line.as_seq() {

@@ -1,4 +1,4 @@
-//! Tracks how much of a set or a counter each node has seen.
+//! Tracks how up to date each node's replica of a set or a counter is, based on the results of client reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,14 +7,15 @@ use super::{NodeSummary, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// A value is overdue if a node still lacks it this long after the value was acknowledged.
+/// How long an acknowledged value may take to reach a node. If the node still lacks the value after that time, the
+/// value is *overdue*.
 const OVERDUE_THRESHOLD: Duration = Duration::from_secs(1);
 
-/// The tracker examines (samples) at most one read per node in this interval, because the result of a read can be
-/// large.
+/// The tracker samples at most one read per node in this interval. It skips the other reads, because the result of a
+/// read can be large.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Tracks the acknowledged values of a set, and how many of those values each node returned in its last read.
+/// Tracks a set: its acknowledged values, and how many of those values each node returned in its last read.
 #[derive(Default)]
 pub(super) struct SetTracker {
     /// Each acknowledged value, with the time of its acknowledgement.
@@ -46,6 +47,7 @@ impl Tracker for SetTracker {
         let overdue_count = missing.iter().filter(is_overdue).count();
         let total = (read_values.len() + missing.len()).max(1) as f64;
         let node_summary = NodeSummary {
+            // The fraction of all known values that the node has.
             fill_fraction: read_values.len() as f64 / total,
             missing_fraction: overdue_count as f64 / total,
             text: match overdue_count {
@@ -64,7 +66,7 @@ impl Tracker for SetTracker {
     }
 }
 
-/// Tracks the sum of the acknowledged additions to a counter, and the last value read from each node.
+/// Tracks a counter: the sum of its acknowledged additions, and the last value that each node returned.
 #[derive(Default)]
 pub(super) struct CounterTracker {
     total: i64,

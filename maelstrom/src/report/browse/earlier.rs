@@ -1,7 +1,7 @@
-//! Regenerates pages that were written by earlier versions of Eddy, using the run's recorded data.
+//! Regenerates the pages of a run's HTML report if an earlier version of Eddy wrote them. The new pages are rendered
+//! from the run's recorded data.
 //!
-//! Only pages that can be rendered without running a checker are regenerated, because checking a long history can take
-//! minutes.
+//! Checking a history can take minutes, so pages that would need a checker are not regenerated.
 
 use std::path::Path;
 
@@ -18,6 +18,7 @@ pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result
     let name = page.file_name()?.to_str()?;
     let run = RunDirectory::open(page.parent()?);
     let can_regenerate = matches!(name, "messages.html" | "timeline.html");
+    // Earlier versions of Eddy did not write this tag.
     let is_outdated = !String::from_utf8_lossy(stored_bytes).contains(modules::IMPORT_MAP_TAG);
     let has_records = run.file(MESSAGES_FILE).is_file() && run.file("test.json").is_file();
     (can_regenerate && is_outdated && has_records).then(|| render_page(&run, name))
@@ -28,6 +29,7 @@ fn render_page(run: &RunDirectory, name: &str) -> Result<String> {
     let history = run.history()?;
     let table = read_message_log(&run.file(MESSAGES_FILE))?;
     let results = run.results_json().unwrap_or_default();
+    // A contradiction describes an anomaly and cites the operations that prove it.
     let stored_contradictions = contradictions::from_json(&results);
     if name == "timeline.html" {
         let cited_operations = stored_contradictions

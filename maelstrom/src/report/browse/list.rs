@@ -1,4 +1,4 @@
-//! Renders the list of runs.
+//! Renders the web page that lists the stored runs.
 
 use eddy_bench::text::rounded;
 use maud::{Markup, html};
@@ -12,7 +12,7 @@ use crate::results::{Metric, format_metric_value};
 /// The style sheet for the list of runs.
 pub(super) const STYLE: &str = include_str!("../assets/list/list.css");
 
-/// The script that filters and sorts the list, and that opens a comparison of two selected runs.
+/// The page's JavaScript module. It filters and sorts the list, and lets the user compare two selected runs.
 const MODULES: [Module; 1] = files! { "../assets/list": "list.js"; };
 
 /// Renders a table of `runs` with its controls.
@@ -49,8 +49,8 @@ fn render_row(run: &ListedRun) -> Markup {
             .metric(&metric)
             .map(|value| format_metric_value(&metric, value))
     };
-    // The list does not load histories, so request latencies are unknown. It shows stable latencies, which are stored
-    // in the results. A value's stable latency is the time until it appears in all later reads.
+    // Show stable latencies, which are stored in the run's results. A value's *stable latency* is the time until every
+    // read returns the value. Request latencies are not available, because this page does not load histories.
     let stable_latency = cell(Metric::Median).zip(cell(Metric::Max));
     let ok_percent = stored.metric(&Metric::Ok).map(|ok| rounded(100.0 * ok, 2));
     let seed = stored.record.as_ref().and_then(RunRecord::known_seed);

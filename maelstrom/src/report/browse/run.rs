@@ -1,6 +1,6 @@
-//! Reads and caches the runs in a store, for the page that lists them.
+//! Reads and caches saved runs, for the web page that lists them.
 //!
-//! The store is the directory in which Eddy saves runs.
+//! Eddy saves each run in a subdirectory of the *store*. In this file, `root` is the path of the store.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,15 +19,15 @@ use crate::results::StoredRun;
 /// A stored run and its path.
 #[derive(Clone, Debug)]
 pub(super) struct ListedRun {
-    /// The run's directory relative to the store, in the form `WORKLOAD/TIME`. The path may be prefixed with
-    /// [`MAELSTROM_STORE`].
+    /// The run's directory relative to the store, in the form `WORKLOAD/TIME`. If Maelstrom performed the run, the path
+    /// starts with [`MAELSTROM_STORE`], the subdirectory in which Maelstrom saves its runs.
     pub path: String,
     /// The run's options and outcome.
     pub stored: StoredRun,
 }
 
 impl ListedRun {
-    /// Reads the run in a directory of the store. Returns `None` if the directory is not a run.
+    /// Reads the run that is saved in `directory`. Returns `None` if the directory does not hold a run.
     pub fn read(root: &Path, directory: &Path) -> Option<ListedRun> {
         let path = directory.strip_prefix(root).ok()?;
         let path_without_prefix = path.strip_prefix(MAELSTROM_STORE).unwrap_or(path);
@@ -45,7 +45,7 @@ impl ListedRun {
         self.stored.record.as_ref()?.label.as_deref()
     }
 
-    /// Returns the description of the run in one line, without its prefix such as `seed 7: `.
+    /// Returns the run's one-line description, without the leading seed. For example, `seed 7: echo` becomes `echo`.
     pub fn description(&self) -> &str {
         let record = self.stored.record.as_ref();
         let text = record.map_or("", |record| &record.description);
@@ -74,7 +74,8 @@ fn modification_time(path: &Path) -> Option<SystemTime> {
 /// A cache of the runs in a store. A finished run is read only once.
 #[derive(Default)]
 pub(super) struct RunCache {
-    /// Maps a run's directory to the modification time of its `results.edn`, and to the run.
+    /// The cached runs, keyed by directory. Each run is stored with the modification time of its `results.edn`, and is
+    /// read again if that time changes.
     entries: Mutex<BTreeMap<PathBuf, (SystemTime, ListedRun)>>,
 }
 

@@ -1,10 +1,11 @@
-//! Reports each student's best attempt at each official test, as a page and as CSV.
+//! Reports each student's best attempt at each official test, as a web page and as CSV. An *official test* is the test
+//! that Fly.io prescribes for a challenge.
 //!
-//! A student is identified by the run's label (`eddy test --label`), or by the program if there is no label. An attempt
-//! consists of all runs of one build of the student's program, so a lucky run does not make up for a failed run. If a
-//! run's options do not match any official test, the run does not count toward a challenge, and is listed separately.
+//! A student is identified by the run's label (`eddy test --label`), or by the program's command line if there is no
+//! label. An *attempt* consists of all runs of one build of the student's program. If one of those runs fails, the
+//! attempt fails, even if another run passes by luck.
 //!
-//! An official test is the test that Fly.io prescribes for a challenge.
+//! A run whose options match no official test does not count toward any challenge. Such runs are listed separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,9 +23,9 @@ use crate::table::Table;
 pub(super) const STYLE: &str =
     "td { vertical-align: top; } .cause { max-width: 18rem; font-size: .9rem; }";
 
-/// The possible outcomes, best first. Here, "valid" means that the attempt solves its challenge. "Inconclusive" and
-/// "not solved" mean that the checker's verdict is valid, but that the attempt does not count as a solution, for
-/// example because it exceeds a latency limit.
+/// The possible statuses of an attempt, best first. "Valid" means that the attempt solves its challenge. "Inconclusive"
+/// and "not solved" mean that the checker accepted the history, but that the attempt still does not count as a
+/// solution. For example, it may have exceeded a latency limit.
 const OUTCOMES: [&str; 8] = [
     "valid",
     "inconclusive",
@@ -39,7 +40,7 @@ const OUTCOMES: [&str; 8] = [
 /// The test that a run attempted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Test<'a> {
-    /// An official test, with its index in the list of official tests and its name.
+    /// An official test. The fields are the test's index in the list of official tests, and the test's name.
     Official(usize, &'a str),
     /// An unofficial test, with a description of its options.
     Unofficial(&'a str),
@@ -56,16 +57,18 @@ impl Test<'_> {
 
 /// The outcome of a student's attempt at one test.
 struct BestAttempt<'a> {
-    /// A run that is representative of the outcome.
+    /// The run that the report links to. It is a failing run if there is one.
     run: &'a ListedRun,
     status: &'static str,
+    /// The reason why the attempt does not count as a solution, if known.
     cause: Option<String>,
-    /// How many times the student ran the test.
+    /// How many times the student ran the test, with any build.
     run_count: usize,
 }
 
 impl<'a> BestAttempt<'a> {
     fn from_run(run: &'a ListedRun) -> BestAttempt<'a> {
+        // For a valid run, `cause` returns a bug that the checker's verdict does not reflect, if there is one.
         let has_bug = run.stored.status() == "valid" && run.stored.cause().is_some();
         BestAttempt {
             run,
@@ -101,6 +104,7 @@ impl<'a> BestAttempt<'a> {
         best
     }
 
+    /// Returns the attempt's rank by status. Lower is better.
     fn rank(&self) -> usize {
         let outcome = OUTCOMES.iter().position(|outcome| *outcome == self.status);
         outcome.unwrap_or(OUTCOMES.len())
@@ -120,6 +124,7 @@ type Attempts<'a> = BTreeMap<(&'a str, Test<'a>), BestAttempt<'a>>;
 
 /// Finds the best attempts among `runs`, which must be sorted newest first. The newest attempt wins a tie.
 fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attempts<'a> {
+    // Group the runs by student, test and build. Runs of unofficial tests are not grouped.
     let mut builds: Vec<((&str, Test<'_>), Vec<&ListedRun>)> = Vec::new();
     for run in runs {
         let student = run.label().unwrap_or(&run.stored.program);
@@ -151,7 +156,7 @@ fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attemp
     attempts
 }
 
-/// Returns the tests that a run attempted.
+/// Returns the tests that a run attempted. There can be several, because some official tests have the same options.
 fn attempted_tests<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Test<'a>> {
     let conditions = run.stored.record.as_ref().and_then(Conditions::of);
     let official_tests: Vec<Test<'_>> = tests
@@ -167,8 +172,8 @@ fn attempted_tests<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Tes
     vec![Test::Unofficial(options.unwrap_or(&run.stored.workload))]
 }
 
-/// Returns whether two runs are known to use the same build and arguments. An interrupted run never matches, because it
-/// does not show whether its build is correct.
+/// Returns whether two runs are known to use the same build and arguments. Returns `false` if either run was
+/// interrupted, because such a run says nothing about whether the build is correct.
 fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
     let build = |run: &ListedRun| {
         let record = run
@@ -181,7 +186,7 @@ fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
     build(a).is_some() && build(a) == build(b)
 }
 
-/// Renders a table with a row per student and a column per official test, followed by the unofficial runs.
+/// Renders a table with one row per student and one column per official test. A second table lists the unofficial runs.
 pub(super) fn render(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
     let (official_attempts, unofficial_attempts): (Attempts<'_>, Attempts<'_>) =
         best_attempts(runs, tests)
@@ -233,7 +238,7 @@ pub(super) fn render(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
     }
 }
 
-/// Returns the table as CSV, with one line per student and test.
+/// Returns the best attempts as CSV, with one line for each combination of student and test.
 pub(super) fn to_csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
     let mut table = Table::new([
         "student",
@@ -300,6 +305,7 @@ mod tests {
             suite: Suite::named(challenge).unwrap().remove(0),
             conditions: Conditions::of(&record("", 25)).unwrap(),
         });
+        // The option `--schedule` makes a run unofficial.
         let scheduled_record = RunRecord {
             command: Some("eddy test --schedule heal.jsonl".to_owned()),
             ..record("Cy", 25)

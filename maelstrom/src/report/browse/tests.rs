@@ -1,7 +1,9 @@
-//! Tests the website against a small store.
+//! Tests `Browser`, the website for browsing a *store* (a directory that holds the results of test runs).
 
 use super::*;
 
+/// Creates a store with four runs, and the website that serves it. From oldest to newest, the runs have the statuses
+/// `valid`, `unknown`, `aborted` and `died`. A run has *died* if it stopped without writing a result.
 fn create_browser() -> (tempfile::TempDir, Browser) {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path().join("store");
@@ -38,6 +40,7 @@ fn respond(browser: &Browser, target: &str) -> Response {
     browser.answer(request.uri().path(), &request, &[])
 }
 
+/// Sends a GET request, and returns the status code and the body.
 fn get(browser: &Browser, target: &str) -> (u16, String) {
     let response = respond(browser, target);
     (
@@ -137,7 +140,8 @@ fn paths_outside_the_store_are_refused() {
     }
 }
 
-/// Creates a store that contains a run from an earlier version of Eddy. The run's pages are placeholders.
+/// Creates a store that contains a run from an earlier version of Eddy. The run's HTML pages contain only placeholder
+/// text. Returns the store's directory and the run's path within it.
 fn create_legacy_store() -> (tempfile::TempDir, String) {
     let fixture_directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/broadcast");
     let run = fs::read_dir(&fixture_directory)
@@ -159,6 +163,8 @@ fn create_legacy_store() -> (tempfile::TempDir, String) {
     (directory, name)
 }
 
+/// The website regenerates two pages of an old run: the *player* (`messages.html`), which replays the run's messages,
+/// and the timeline. It serves the stored index page unchanged.
 #[test]
 fn legacy_player_and_timeline_are_regenerated() {
     let (directory, run) = create_legacy_store();
@@ -172,7 +178,7 @@ fn legacy_player_and_timeline_are_regenerated() {
         let (_, text) = get(&browser, &format!("/{run}/{page}"));
         assert!(text.contains(&format!("import 'eddy/{module}';")), "{page}");
     }
-    // Without the message log, the stored page is served unchanged.
+    // The player cannot be regenerated without `messages.jsonl`, so the stored page is served unchanged.
     fs::remove_file(directory.path().join(&run).join("messages.jsonl")).unwrap();
     let (_, text) = get(&browser, &format!("/{run}/messages.html"));
     assert_eq!(text, "a page of that time");

@@ -1,10 +1,13 @@
+//! Tests the side-by-side comparison of stored runs.
+
 use super::*;
 use crate::check;
 use crate::seed::Seed;
 use crate::workload::{GSet, Settings};
 use eddy_judge::notation::history;
 
-/// Creates the directory of a g-set run with the given history, with or without results.
+/// Creates a directory for a run of the g-set workload, and writes the history to it. If `has_results` is true, also
+/// checks the history and writes the results.
 fn create_run(
     temp_dir: &std::path::Path,
     text: &str,
@@ -48,6 +51,7 @@ fn comparison_covers_options_metrics_latencies_and_verdicts() {
     );
     assert_eq!(values("ok-fraction"), ["1", "0.667"]);
     assert_eq!(find("ok-fraction").changes[1], "-33.3 %");
+    // The row "read max" is the maximum latency of a read, in milliseconds. History entries are 10 ms apart.
     assert_eq!(values("read max"), ["10", "30"]);
     assert_eq!(find("read max").changes[1], "× 3");
 
@@ -72,6 +76,7 @@ fn runs_without_results_can_be_compared() {
     let mut rows = comparison.sections[0].rows.iter();
     let verdict = rows.find(|row| row.name == "verdict").unwrap();
     assert_eq!(verdict.values, ["still running", "ABORTED"]);
+    // Section 1 lists the options that differ.
     assert!(comparison.sections[1].rows.is_empty());
     assert!(comparison.to_text().contains("  none\n"));
 }
@@ -129,6 +134,7 @@ fn options_for_other_workloads_are_ignored() {
     let text = "0 invoke add 1\n0 ok add 1";
     let eddy = create_run(&temp_dir.path().join("eddy"), text, 5.0, false);
     let maelstrom = create_run(&temp_dir.path().join("maelstrom"), text, 5.0, false);
+    // Add an option that does not apply to the g-set workload.
     let mut record = maelstrom.record().unwrap().unwrap();
     record
         .options
@@ -139,6 +145,7 @@ fn options_for_other_workloads_are_ignored() {
     )
     .unwrap();
     let comparison = Comparison::from_runs(&[&eddy, &maelstrom]).unwrap();
+    // Section 1 lists the options that differ.
     assert_eq!(comparison.sections[1].rows, []);
 }
 

@@ -1,5 +1,6 @@
-//! Renders the adversary's moves on a run's index page. The adversary is a fault injector that observes the run and
-//! attacks the node that is in charge, such as the leader. A move is one of its actions.
+//! Renders the section about the adversary on the main page of a run's HTML report. The adversary is a fault injector
+//! that observes the run and attacks the most important node, such as the leader. Each action of the adversary is
+//! called a *move*.
 
 use eddy_bench::explanation::Explanation;
 use eddy_bench::text::counted;
@@ -8,17 +9,19 @@ use maud::{Markup, html};
 
 use crate::history::History;
 
-/// The number of moves that are visible by default. This covers about five rounds of the attack, each of which takes
-/// several moves.
+/// The maximum number of moves to show outside the collapsed list. The adversary attacks repeatedly, and each attack
+/// takes several moves. This limit covers about five attacks.
 const VISIBLE_MOVES: usize = 20;
 
-/// Renders the moves that led up to the anomaly, followed by a collapsed list of all moves. Renders nothing if the run
-/// had no adversary.
+/// Renders up to two lists of moves. If `explanation` describes an anomaly, the first list shows the last moves before
+/// that anomaly. The second list is collapsed and shows all moves. It is omitted if the first list is already complete.
+/// Renders nothing if the run had no adversary.
 pub(super) fn render_moves(history: &History, explanation: Option<&Explanation>) -> Markup {
     let all_moves = adversary_moves(history);
     let events = explanation
         .into_iter()
         .flat_map(|explanation| &explanation.events);
+    // Without an explanation, `anomaly_end` is `None`, and `moves_before_anomaly` is empty.
     let anomaly_end = events.map(|event| event.at).max();
     let moves_before_anomaly = &all_moves
         [..all_moves.partition_point(|adversary_move| Some(adversary_move.at) <= anomaly_end)];

@@ -1,8 +1,8 @@
 //! Renders the table of operations that did not succeed.
 //!
-//! A thousand failed compare-and-set operations are normal, but a single timeout among them matters. Operations are
-//! therefore grouped by function, outcome and kind of error, and only the first few operations of each group are
-//! listed.
+//! A thousand failed compare-and-set operations may be normal, while a single timeout may matter. To keep rare errors
+//! visible, the table groups operations by function (such as `read`), outcome and kind of error. It lists only the
+//! first few operations of each group.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +14,13 @@ use crate::history::{History, Kind, Operation};
 
 /// The maximum number of operations listed per group.
 const MAX_LISTED_OPERATIONS: usize = 5;
-/// The maximum number of groups.
+/// The maximum number of groups in the table.
 const MAX_GROUPS: usize = 40;
 /// The maximum length of an error, in characters.
 const MAX_ERROR_CHARS: usize = 200;
 
-/// The key of a group: function (such as `read`), outcome and kind of error. The outcome is `None` if the operation
-/// never completed.
+/// The key of a group: the function, the outcome and the kind of error. The outcome is `None` if the operation never
+/// completed.
 type GroupKey = (String, Option<Kind>, String);
 
 #[derive(Default)]
@@ -48,10 +48,10 @@ fn group_unsuccessful_operations(history: &History) -> Vec<(GroupKey, Group<'_>)
     groups
 }
 
-/// Returns the kind of an error without the details. For example, the kind of `[name text]` is `name`.
+/// Returns the kind of an error without the details. For example, the kind of `[:timeout "no reply"]` is `:timeout`.
 fn error_kind(error: Option<&Value>) -> String {
     let name = match error {
-        // An exception's message starts with its kind.
+        // A string is the message of an exception. Its kind is the text before the first colon.
         Some(Value::Str(text)) => return text.split(':').next().unwrap_or_default().to_owned(),
         Some(Value::Vector(parts) | Value::List(parts)) => parts.first(),
         other => other,

@@ -1,4 +1,5 @@
-//! Renders a run's warnings. Warnings that prove a bug come first, because the verdict may not reflect them.
+//! Renders a run's warnings. Some warnings prove that a node has a bug, even if the checker found the history valid.
+//! Those warnings are shown first.
 
 use eddy_bench::runner::Warning;
 use maud::{Markup, html};
@@ -32,7 +33,8 @@ pub(super) fn render_other_warnings(warnings: &[Warning], remarks: &[String]) ->
     }
 }
 
-/// Renders one list item for each kind of warning, with the total count and the first example.
+/// Renders one list item for each kind of warning. The item shows how often the warning occurred, and describes the
+/// first occurrence.
 fn render_list<'a>(warnings: impl Iterator<Item = &'a Warning>) -> Markup {
     let warnings: Vec<&Warning> = warnings.collect();
     html! {

@@ -8,14 +8,14 @@ const TARGET_TICK_COUNT: f64 = 8.0;
 /// The range of an axis.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::report) enum Scale {
-    /// A linear range whose lower bound is zero or negative.
+    /// A linear range from the first number to the second. The first number is zero or negative.
     Linear(f64, f64),
-    /// A logarithmic range, given as the exponents of two powers of ten.
+    /// A logarithmic range. `Log(a, b)` spans the values from 10^a to 10^b.
     Log(i32, i32),
 }
 
 impl fmt::Display for Scale {
-    /// Formats the range in the syntax that the page's scripts parse.
+    /// Formats the range for the report's JavaScript code, which parses this text.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Scale::Linear(from, to) => write!(f, "linear,{from},{to}"),
@@ -47,6 +47,7 @@ impl Scale {
 
     /// Creates a scale that contains 0, `min_value` and `max_value`. `min_value` may be negative.
     pub fn linear_around(min_value: f64, max_value: f64) -> Scale {
+        // Extend the positive side to at least a quarter of the length of the negative side.
         let to = Scale::linear_above(max_value.max(-min_value / 4.0)).value_at(1.0);
         if min_value >= 0.0 {
             return Scale::linear(to);
@@ -63,8 +64,8 @@ impl Scale {
         }
     }
 
-    /// Creates a logarithmic scale that covers the values and spans at least two decades. Zero and negative values are
-    /// drawn at the lower end of the scale.
+    /// Creates a logarithmic scale that covers the values and spans at least two decades (a factor of 100). Zero and
+    /// negative values are drawn at the lower end of the scale.
     pub fn log(values: impl Iterator<Item = f64>) -> Scale {
         let positive_values = values.filter(|value| *value > 0.0 && value.is_finite());
         let (min_value, max_value) = positive_values
@@ -81,7 +82,7 @@ impl Scale {
         Scale::Log(from, to.max(from + 2))
     }
 
-    /// Returns the position of a value, from 0 to 1.
+    /// Returns the position of a value on the axis, as a number from 0 to 1.
     pub fn position_of(self, value: f64) -> f64 {
         let position = match self {
             Scale::Linear(from, to) => (value - from) / (to - from),
@@ -120,8 +121,8 @@ fn labeled_tick(value: f64, step: f64) -> Tick {
     }
 }
 
-/// Returns the labeled tick for a power of ten, followed by the minor ticks up to the next power. The last power has no
-/// minor ticks.
+/// Returns the labeled tick at 10^`power`, followed by unlabeled ticks at 2 to 9 times that value. The axis ends at
+/// 10^`last_power`, so no unlabeled ticks follow that tick.
 fn decade_ticks(power: i32, last_power: i32) -> impl Iterator<Item = Tick> {
     let value = 10f64.powi(power);
     let minor_ticks = if power < last_power { 2..10 } else { 2..2 };
@@ -174,6 +175,7 @@ mod tests {
         let scale = Scale::log([0.0, 0.3, 5012.0].into_iter());
         assert_eq!(scale, Scale::Log(-1, 4));
         assert_eq!(labels(scale), ["0.1", "1", "10", "100", "1000", "10000"]);
+        // There are 6 labeled ticks, and 8 unlabeled ticks in each of the 5 decades.
         assert_eq!(scale.ticks().len(), 6 + 5 * 8);
         assert!((scale.position_of(1.0) - 0.2).abs() < 1e-9);
         assert_eq!(scale.position_of(0.0), 0.0);

@@ -1,7 +1,10 @@
-//! Computes a confidence bound on a test's failure rate from a few runs.
+//! Estimates a test's failure rate from a few runs, as a lower confidence bound.
 
-/// Returns the Clopper-Pearson (1934) lower bound on the failure probability of a run. This is the greatest p for which
-/// the probability that at least `failures` of `trials` runs fail is at most `alpha`.
+/// Returns the Clopper-Pearson (1934) lower bound on the probability that a run fails, given that `failures` out of
+/// `trials` runs failed. The confidence level is `1 - alpha`.
+///
+/// If the true probability were below the bound, the chance of seeing this many failures or more would be at most
+/// `alpha`. The function finds the greatest such bound by bisection.
 pub fn lower_bound(failures: u64, trials: u64, alpha: f64) -> f64 {
     let (mut low, mut high) = (0.0, 1.0);
     for _ in 0..60 {

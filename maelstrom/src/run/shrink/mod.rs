@@ -1,7 +1,7 @@
 //! Implements `eddy test --shrink`, which searches for the smallest test that still reproduces a failure.
 //!
-//! A simulated run replays exactly, so individual operations and faults can be removed. A real-time run cannot be
-//! replayed, so only the test's options are reduced.
+//! A simulated run replays exactly, so the search can remove individual operations and faults. A real-time run cannot
+//! be replayed, so the search only reduces the test's options, such as the node count and the time limit.
 
 #![expect(
     clippy::disallowed_methods,

@@ -1,12 +1,16 @@
-//! Shrinks a test that runs in real time.
+//! Shrinks a failing real-time test. To *shrink* a test is to search for a smaller test that fails in the same way.
 //!
-//! Runs on real processes do not replay exactly, so a smaller test counts as failing if it fails in the same way in
-//! [`REQUIRED_FAILURES`] of [`TRIALS`] runs. The search is greedy. Each candidate changes one option of the smallest
-//! test so far: fewer faults, nodes or clients, a shorter time limit, a lower rate or no latency. Whenever a candidate
-//! reproduces the failure, the search continues from that candidate. Finally, the smallest test runs with fresh seeds
-//! to bound its failure rate ([`lower_bound`]). If all of these runs pass, the search falls back to the previous
-//! candidate. The search does not start a run that would probably exceed `--shrink-for`, judging by the duration of the
-//! smallest test so far.
+//! Runs on real processes do not replay exactly. A smaller test, called a *candidate*, therefore runs up to [`TRIALS`]
+//! times. The search keeps the candidate if [`REQUIRED_FAILURES`] of those runs reproduce the failure.
+//!
+//! The search is greedy, and always continues from the last candidate that it kept. Each new candidate changes one
+//! option: it has fewer faults, nodes or clients, a shorter time limit, a lower rate or no latency.
+//!
+//! Finally, the search reruns the smallest of the kept candidates with fresh seeds, to compute a [`lower_bound`] on its
+//! failure rate. If none of these runs fails, the search falls back to the candidate that it kept before.
+//!
+//! The option `--shrink-for` limits the duration of the search. The search stops early if the next run would probably
+//! exceed that limit. It assumes that a run takes as long as the runs of the smallest test so far.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -26,20 +30,20 @@ use eddy_bench::text::counted;
 /// The maximum number of runs per candidate.
 const TRIALS: u64 = 3;
 
-/// The number of runs that must fail for a candidate to be kept.
+/// A candidate is kept once this many of its runs have failed.
 const REQUIRED_FAILURES: u64 = 2;
 
-/// How many times the smallest test is run to compute the confidence bound.
+/// How many times the smallest test is rerun with fresh seeds, to compute the lower bound on its failure rate.
 const FINAL_TRIALS: u64 = 5;
 
-/// The confidence level of the printed bound.
+/// The confidence level of the lower bound on the failure rate.
 const CONFIDENCE: f64 = 0.95;
 
 /// The default for `--shrink-for`, the time limit of the search, in seconds.
 const DEFAULT_TIME_LIMIT_SECS: u64 = 300;
 
-/// Searches for the smallest test that fails in the same way as `finished`, which is the original run with `seed`.
-/// Prints the outcome. If a smaller test was found, returns its last failed run.
+/// Searches for the smallest test that fails in the same way as `original_run`, and prints the outcome. `spec` and
+/// `seed` are the test and the seed of the original run. If a smaller test was found, returns its last failed run.
 pub fn shrink_real_time(
     spec: &TestSpec,
     seed: Seed,
@@ -73,7 +77,7 @@ pub fn shrink_real_time(
             let Ok(candidate) = options.resolve(workbench) else {
                 continue;
             };
-            // Reserve time for this candidate's runs, plus at least one of the final runs with fresh seeds.
+            // Stop unless there is time for this candidate's runs and for at least one final run with a fresh seed.
             if !search.has_time_for(REQUIRED_FAILURES + 1) {
                 break 'search;
             }
@@ -114,9 +118,10 @@ struct Candidate {
     trials: Trials,
 }
 
-/// Reruns the candidates with fresh seeds, smallest first, and returns the first candidate that is not ruled out,
-/// together with its new runs. A candidate is ruled out if all of its new runs pass. This step is needed because the
-/// search tries many tests, so some of them reproduce the failure only by chance.
+/// Reruns the candidates with fresh seeds, smallest first. Returns the first candidate that fails again, together with
+/// its new runs. A candidate is also accepted if no time is left to rerun it.
+///
+/// The search tries many tests, so some of them reproduce the failure only by chance. Rerunning filters those out.
 fn confirm_smallest<T>(
     candidates: Vec<T>,
     mut rerun: impl FnMut(&T) -> Trials,
@@ -131,7 +136,7 @@ fn confirm_smallest<T>(
     })
 }
 
-/// Returns the kinds of fault in the explanation of a failure, such as `partition`.
+/// Returns the kinds of fault, such as `partition`, that the explanation of a failed run cites as causes.
 fn explaining_faults(finished: &FinishedRun) -> BTreeSet<String> {
     let explanation = finished.results.diagnosis();
     explanation.map_or_else(BTreeSet::new, |explanation| {
@@ -143,12 +148,12 @@ fn explaining_faults(finished: &FinishedRun) -> BTreeSet<String> {
 struct Search {
     /// The kinds of failure in the original run.
     target_failures: BTreeSet<String>,
-    /// The kinds of fault that explain the original failure. A failure that is caused by another kind of fault does not
+    /// The kinds of fault that caused the original failure. A failure that is caused by another kind of fault does not
     /// count as a reproduction.
     faults: BTreeSet<String>,
     seed: Seed,
     deadline: Instant,
-    /// The approximate duration of a run of the smallest test.
+    /// Roughly how long one run of the smallest test so far takes.
     run_duration: Duration,
     is_interrupted: bool,
     runs: u64,
@@ -186,8 +191,8 @@ impl Search {
         !self.is_interrupted && Instant::now() + self.run_duration * runs <= self.deadline
     }
 
-    /// Runs a candidate until it has failed often enough, or until the remaining trials can no longer reach
-    /// [`REQUIRED_FAILURES`].
+    /// Runs a candidate until it has failed [`REQUIRED_FAILURES`] times, or until too few trials remain to reach that
+    /// number.
     fn run_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         while !self.is_interrupted
@@ -200,8 +205,8 @@ impl Search {
         trials
     }
 
-    /// Runs the smallest test with seeds that the search did not use, up to [`FINAL_TRIALS`] times if the deadline
-    /// permits.
+    /// Runs the smallest test [`FINAL_TRIALS`] times, with seeds that the search did not use. Stops early if time runs
+    /// out.
     fn run_confirmation_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         if self.has_time_for(1) {
@@ -258,7 +263,7 @@ impl Search {
         let start_time = Instant::now();
         let finished = match perform(spec, seed, Verbosity::Quiet) {
             Ok(finished) => finished,
-            // An aborted run is a different failure from the original one, so it does not count.
+            // The run aborted. That differs from the original failure, so it does not count as a reproduction.
             Err(failure) => {
                 self.is_interrupted |= failure.is::<Interrupted>();
                 return;
@@ -274,8 +279,8 @@ impl Search {
     }
 }
 
-/// Returns variants of the test that each reduce one option, with a description of the change. Larger reductions come
-/// first.
+/// Returns the smaller variants of a test, each as a description of the change and the changed options. Each variant
+/// reduces one option. Larger reductions come first.
 fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     let (options, settings) = (&spec.config, &spec.settings);
     let mut candidates = Vec::new();
@@ -325,7 +330,7 @@ fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     candidates
 }
 
-/// Returns the smaller values to try, which are `number / 2` and `number - 1`, excluding zero.
+/// Returns the smaller values to try: `number / 2` and `number - 1`. Zero and duplicates are omitted.
 fn smaller_values(number: u64) -> Vec<u64> {
     let mut values = vec![number / 2, number - 1];
     values.dedup();
@@ -369,6 +374,7 @@ mod tests {
 
     #[test]
     fn unreproducible_candidate_is_discarded() {
+        // Each candidate is represented by the number of its reruns that fail. The smallest candidate is last.
         let fresh_runs = |&failed: &u64| Trials {
             count: FINAL_TRIALS,
             failed,

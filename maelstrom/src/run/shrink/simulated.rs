@@ -1,5 +1,5 @@
-//! Shrinks a simulated run, which means searching for a smaller run that fails in the same way. A [`Reduction`]
-//! describes a smaller run by the parts of the original that it keeps.
+//! Shrinks a simulated run, which means searching for a smaller run that fails in the same way. Each smaller run is
+//! described by a [`Reduction`], which lists the parts of the original run to keep.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -44,6 +44,7 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     let spinner = progress::counter("runs", reporting.quiet);
     let initial = initial_reduction(spec);
     let shrunk = shrink_replays(budget, initial.clone(), &|reduction| {
+        // The first replay measures the original run, so the time limit applies only to later replays.
         if original_size.get().is_some() && limit.is_some_and(|limit| start_time.elapsed() > limit)
         {
             is_timed_out.set(true);
@@ -95,8 +96,9 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     Ok(true)
 }
 
-/// Returns the initial reduction for the search. It lists each timed command explicitly, so that the shrinker can
-/// remove commands one by one.
+/// Returns the reduction with which the search starts. A test may have timed commands, which are requests or faults
+/// that the user scheduled for fixed times. The reduction lists each command explicitly, so that the search can remove
+/// them one by one.
 fn initial_reduction(spec: &TestSpec) -> Reduction {
     let mut initial = spec.config.shrunk.clone().unwrap_or_default();
     if let (Kept::All, Some(commands)) = (&initial.commands, &spec.commands) {

@@ -126,7 +126,7 @@ proptest! {
         prop_assume!(spec.is_ok());
         let spec = spec.unwrap();
         let command = command_line(&spec, Seed(7));
-        // Strip `--bench`, which selects the test harness and is not part of `TestConfig`.
+        // Remove `--bench eddy`. That option selects the test harness, and is not part of `TestConfig`.
         let options = command.split_once(" test ").unwrap().1.trim_start_matches("--bench eddy ");
         let reparsed = parse(options).resolve(&workbench).unwrap();
         let describe_run = |spec: &TestSpec| {

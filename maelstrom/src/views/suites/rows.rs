@@ -1,20 +1,21 @@
-//! Prints the table of `eddy suite` one row at a time, with a row for each suite (a named test of one program). A
-//! Maelstrom run takes almost a minute, so each row is printed as soon as it is ready.
+//! Prints the results table of `eddy suite` incrementally. The table has one row per *suite*, which is a named test of
+//! one program. A Maelstrom run takes almost a minute, so each row is printed as soon as it is ready.
 
 use std::collections::BTreeMap;
 
 use super::{Columns, metric_cell};
 use crate::results::{Metric, SuiteResult};
 
-/// The width reserved for a value such as `1.05` or `1490`. A longer value shifts the rest of its row.
+/// The number of characters reserved for a value. This fits values such as `1.05` and `1490`. A longer value shifts the
+/// rest of its row.
 const VALUE_CHARS: usize = 4;
 
 /// A table that is printed while its suites are still running. Each row is printed as soon as it and all earlier rows
 /// are ready.
 pub struct RowPrinter {
-    /// An empty result for each suite that will run, in table order.
+    /// The suites that will run, in table order. Each is represented by a placeholder result that has no runs.
     planned_suites: Vec<SuiteResult>,
-    /// The results that cannot be printed yet because an earlier row is missing, by row index.
+    /// The results that are waiting for an earlier row to be printed. The key is the row index.
     pending_results: BTreeMap<usize, SuiteResult>,
     /// The number of rows printed so far.
     printed_count: usize,
@@ -43,7 +44,8 @@ impl RowPrinter {
         text
     }
 
-    /// Formats a row with its notes. The first row for each program is preceded by a header.
+    /// Formats the next row, and any notes that appear below it. The first row for each program is preceded by a
+    /// header.
     fn next_row(&self, result: &SuiteResult) -> String {
         let is_same_program = |other: &&SuiteResult| other.suite.bin == result.suite.bin;
         let group: Vec<&SuiteResult> = self.planned_suites.iter().filter(is_same_program).collect();
@@ -51,6 +53,7 @@ impl RowPrinter {
         let mut table = columns
             .table(&[result])
             .with_widths(estimate_widths(&columns, &group));
+        // If some operations did not succeed and the table has no column for that metric, report it in a note.
         let ok = result.worst(&Metric::Ok);
         if ok.is_some_and(|ok| ok < 1.0) && !columns.metrics.contains(&Metric::Ok) {
             let (name, value) = (Metric::Ok.name(), metric_cell(result, &Metric::Ok));
@@ -60,6 +63,7 @@ impl RowPrinter {
         match self.planned_suites[..self.printed_count].last() {
             None => text,
             Some(previous) if !is_same_program(&previous) => format!("\n{text}"),
+            // This program's header has already been printed, so skip it.
             Some(_) => text.split_inclusive('\n').skip(1).collect(),
         }
     }
@@ -101,6 +105,7 @@ mod tests {
         let empty_result =
             |result: &SuiteResult| SuiteResult::new(result.suite.clone(), result.bench, Vec::new());
         let mut rows = RowPrinter::new(results.iter().map(empty_result).collect());
+        // Row 2 must wait for row 1, and the second result for row 0 is ignored.
         let parts = [0, 2, 1, 0].map(|row_index| rows.add_result(row_index, &results[row_index]));
         assert_eq!(parts[0].lines().count(), 2);
         assert_eq!((&*parts[1], &*parts[3]), ("", ""));

@@ -1,10 +1,10 @@
-//! A Maelstrom node that solves echo. Add the other challenges to it.
+//! A Maelstrom node that solves the echo challenge. Extend it to solve the other challenges.
 //!
-//! `cargo doc --open -p glomers --no-deps` opens the documentation of the node API.
+//! To read the documentation of the node API, run `cargo doc --open -p glomers --no-deps`.
 
 use glomers::prelude::*;
 
-/// The requests that the node accepts from clients and other nodes. The node can also send them to its peers.
+/// The requests that the node accepts. Use this type both for requests from clients and for requests between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
@@ -18,11 +18,12 @@ pub enum Reply {
     EchoOk { echo: Value },
 }
 
-/// A node of the cluster. It runs on one thread: keep its state here, in `Cell` and `RefCell`.
+/// A node of the cluster. Add the node's state as fields of this struct. The node runs on one thread, so use `Cell` or
+/// `RefCell` for fields that change.
 pub struct MyNode;
 
 impl MyNode {
-    /// Creates the node when the cluster starts. `cx` provides the node's ID and its peers.
+    /// Creates the node when the cluster starts. The context provides the IDs of this node and of its peers.
     pub fn new(_cx: &Context) -> MyNode {
         MyNode
     }
@@ -32,17 +33,21 @@ impl Node for MyNode {
     type Request = Request;
     type Reply = Reply;
 
-    /// Handles a request and returns the reply. To contact another node, use `cx.deliver(peer, request)`, which retries
-    /// until the message is acknowledged, or `cx.call(peer, &request).await`, which waits for the reply.
+    /// Handles a request and returns the reply.
+    ///
+    /// There are two ways to contact another node. `cx.deliver(peer, request)` retries until the peer acknowledges the
+    /// request. `cx.call(peer, &request).await` waits for the peer's reply.
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         match request {
             Request::Echo { echo } => {
-                cx.show(|| json!({ "last": &echo })); // Eddy's player shows this state
+                // Report the node's state. Eddy, the test harness, displays it when you view a run.
+                cx.show(|| json!({ "last": &echo }));
                 Ok(Reply::EchoOk { echo })
             }
         }
     }
 
-    /// Runs alongside the handlers, for gossip and timers: `loop { cx.sleep(Duration::from_millis(500)).await; … }`
+    /// Runs concurrently with the request handlers. Put periodic work, such as gossip, here. For example:
+    /// `loop { cx.sleep(Duration::from_millis(500)).await; /* gossip */ }`
     async fn background(&self, _cx: &Context) {}
 }

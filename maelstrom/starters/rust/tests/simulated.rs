@@ -1,4 +1,5 @@
-//! Tests the node in a simulated cluster, in virtual time. `EDDY_SEEDS=1000 cargo test --release` tries more seeds.
+//! Tests the node in a simulated cluster, in virtual time. The test runs once for each of several random seeds. To try
+//! more seeds, run `EDDY_SEEDS=1000 cargo test --release`.
 //!
 //! For the documentation of the test API, run @DOCUMENTATION@
 

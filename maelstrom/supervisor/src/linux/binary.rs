@@ -50,17 +50,21 @@ impl Binary {
     /// Returns the address range of each function that has unwind information. Unlike symbols, this information
     /// survives stripping. Returns `None` if the information is missing or has an unexpected format.
     pub fn unwindable_functions(&mut self) -> Option<Vec<Range<u64>>> {
-        // The header of `.eh_frame_hdr`: version 1, then the three format codes that linkers use. These codes select
-        // four-byte addresses and counts.
+        // The section `.eh_frame_hdr` is an index of the unwind information in `.eh_frame`. The index normally starts
+        // with these bytes: the version (1), and three one-byte encoding codes. The codes say that addresses and counts
+        // are stored as 32-bit integers.
         const INDEX_FORMAT: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
         let (index_address, index) = self.section(".eh_frame_hdr")?;
+        // Skip the next 8 bytes, which hold the address of `.eh_frame` and the number of table entries.
         let table = index.strip_prefix(&INDEX_FORMAT)?.get(8..)?.to_vec();
         let (frames_address, frames) = self.section(".eh_frame")?;
+        // A table entry holds two addresses relative to the index: the function's start, and the function's frame
+        // description entry (FDE).
         let function_range = |entry: &[u8]| {
             let start = index_address.wrapping_add_signed(i32_at(entry, 0)?.into());
             let fde_address = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
-            // A frame description entry (FDE) begins with its length, a pointer to its common information entry, and
-            // the function's start and size.
+            // An FDE begins with four 32-bit fields: the FDE's length, a pointer to a common information entry, the
+            // function's start (at offset 8), and the function's size (at offset 12).
             let fields = frames.get(fde_address.checked_sub(frames_address)? as usize..)?;
             let fde_function_start =
                 (fde_address + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
@@ -89,7 +93,7 @@ fn find_defined_functions(
         .collect()
 }
 
-/// Reads an `i32` at `offset`. Returns `None` if it is out of bounds.
+/// Reads the `i32` at `offset`. Returns `None` if `bytes` is too short.
 pub fn i32_at(bytes: &[u8], offset: usize) -> Option<i32> {
     Some(i32::from_ne_bytes(*bytes.get(offset..)?.first_chunk()?))
 }

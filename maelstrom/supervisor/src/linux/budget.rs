@@ -1,8 +1,8 @@
-//! Limits the CPU time that a guest (a supervised program) may use in one virtual second.
+//! Limits the CPU time that a *guest* (a supervised program) may use per *virtual second* (a second of simulated time).
 //!
-//! Module `watchdog` aborts a guest that keeps virtual time from advancing at all. It does not catch a loop that
-//! occasionally reads a clock, such as a garbage collector's loop. Such a loop advances virtual time, but so slowly
-//! that a run would take hours.
+//! Module `watchdog` aborts a guest that keeps virtual time from advancing at all. The watchdog does not catch a busy
+//! loop that occasionally reads a clock, for example in a garbage collector. Such a loop advances virtual time, but so
+//! slowly that a run would take hours.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -11,24 +11,25 @@ use super::guest::Guest;
 use super::watchdog::cpu_time;
 use crate::Error;
 
-// The following constants are factors. Each is multiplied by `max_cpu_time`, the CPU time that a thread may use between
-// two ptrace stops (4 s by default).
+// Each of the following factors is multiplied by `max_cpu_time` (4 s by default). That setting is the CPU time that a
+// guest's thread may use without returning control to the supervisor.
 
-/// The CPU time that a guest may use in one virtual second. A program that needs this much could not keep up in real
-/// time either. A higher limit would only delay the error.
+/// The CPU time limit per virtual second, as a multiple of `max_cpu_time`. A program that reaches this limit would also
+/// be too slow to run in real time, so a higher limit would only delay the error.
 const LIMIT_FACTOR: f64 = 2.0;
 
-/// The limit during startup, when a runtime may load or compile the program. Startup ends with the first output, or
-/// after one virtual second.
+/// Replaces `LIMIT_FACTOR` during startup, when a runtime may load or compile the program. Startup ends when the guest
+/// first writes to stdout, or after one virtual second.
 const STARTUP_LIMIT_FACTOR: f64 = 15.0;
 
-/// The real time that must pass in each virtual second before the guest's CPU time is first measured. The measurement
-/// is slow, and nearly all virtual seconds take less real time than this.
+/// The real-time delay from the start of a virtual second to the first measurement of CPU time, as a multiple of
+/// `max_cpu_time`. Measuring is slow, and nearly all virtual seconds end before this delay expires, so they need no
+/// measurement.
 const FIRST_MEASUREMENT_DELAY_FACTOR: f64 = 0.125;
 
 /// The CPU budget for the current virtual second.
 pub struct Budget {
-    /// The virtual time at which the second ends.
+    /// The virtual time at which the current virtual second ends.
     end: Duration,
     limit: Duration,
     is_starting: bool,
@@ -75,14 +76,14 @@ impl Guest {
         let Some(remaining) = self.budget.limit.checked_sub(cpu_time) else {
             return Err(Error::Busy { cpu_time });
         };
-        // A guest runs on one core, so it needs at least `remaining` of real time to exhaust its budget. There is no
-        // need to measure again before then.
+        // A guest runs on one core, so it cannot use CPU time faster than real time passes. The budget therefore cannot
+        // run out before `real_now() + remaining`, and no earlier measurement is needed.
         self.budget.next_measurement = real_now() + remaining;
         Ok(())
     }
 
-    /// Returns the total CPU time of the guest's live processes. Processes that have exited, such as a compiler, do not
-    /// count.
+    /// Returns the total CPU time of the guest's live processes. Processes that have exited (such as a compiler that
+    /// ran during startup) do not count.
     fn cpu_time(&self) -> Duration {
         self.processes
             .values()

@@ -1,8 +1,8 @@
-//! The virtual clocks of a guest (a supervised program). They are in memory that the supervisor shares with the guest,
-//! so the guest can read them without a ptrace stop.
+//! The virtual clocks of a *guest*, which is a program that the supervisor runs under ptrace. The clocks are in memory
+//! that the supervisor shares with the guest, so the guest can read them without trapping into the supervisor.
 //!
-//! *Virtual time* is the time that the supervisor's caller sets. The guest's wall clock and monotonic clock follow it,
-//! but can be slightly ahead, because each read advances the clock.
+//! *Virtual time* is the simulated time, which the test harness controls. The guest's wall clock and monotonic clock
+//! follow virtual time. They can run slightly ahead of it, because each read advances the clock by one *tick*.
 
 use std::io;
 use std::time::Duration;
@@ -11,30 +11,32 @@ use super::arch;
 use super::kernel::memory::SharedMemory;
 use crate::WALL_CLOCK_ORIGIN;
 
-// Offsets in the shared memory. The first page holds code, and both clocks count nanoseconds.
+// The next four constants are byte offsets in the shared memory, whose first page holds code. Both clocks count
+// nanoseconds.
 pub const WALL_CLOCK_SHM_OFFSET: usize = 4096;
 pub const MONOTONIC_CLOCK_SHM_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 8;
-/// The offset of a counter of the remaining clock reads. It starts at [`MAX_UNTRACED_READS`] at each virtual time.
+/// The offset of a counter that holds how many more clock reads the guest may make. The counter is reset to
+/// [`MAX_UNTRACED_READS`] whenever virtual time advances.
 pub const READS_LEFT_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 16;
 /// The offset of the scratch space, where the supervisor stores arguments for a guest's system calls.
 pub const SCRATCH_OFFSET: usize = 8192;
 
-/// The number of nanoseconds by which each read advances a clock. It exceeds one microsecond for two reasons. Programs
-/// use microsecond timestamps as unique IDs. Also, .NET keeps doubling a calibration loop until the loop takes more
-/// than one microsecond. A larger tick would put the clocks further ahead of virtual time.
+/// The length of a tick, in nanoseconds. A tick exceeds one microsecond for two reasons. First, some programs use
+/// microsecond timestamps as unique IDs. Second, .NET keeps doubling the length of a calibration loop until the loop
+/// takes more than one microsecond. A larger tick would put the clocks further ahead of virtual time.
 pub const TICK_NANOS: i64 = 1100;
 
-/// The number of times that a guest may read its clocks without a ptrace stop at one virtual time. After that, the
-/// reading thread is assumed to be spinning on the clock, and is delayed. Handling a message takes tens of reads. A
-/// larger limit would make spin loops slower to simulate.
+/// How many times a guest may read its clocks while virtual time stands still. After that many reads, the supervisor
+/// assumes that the thread is spinning on the clock, and delays the thread. For comparison, handling a message takes
+/// tens of reads. A larger limit would make spin loops slower to simulate.
 const MAX_UNTRACED_READS: i64 = 500;
 
-/// Timeouts expire on multiples of this duration, which is Linux's default timer slack. Timers that are close together
-/// therefore expire simultaneously, in an order determined by the seed.
+/// Expiry times are rounded up to a multiple of this duration, which equals Linux's default timer slack. Timers with
+/// nearly equal deadlines therefore expire at the same virtual time, and the run's random seed determines their order.
 pub const RESOLUTION: Duration = Duration::from_micros(50);
 
-/// The monotonic clock at virtual time zero. It does not start at zero, because some runtimes treat a time near zero as
-/// "never".
+/// The reading of the monotonic clock at virtual time zero. The clock does not start at zero, because some runtimes
+/// treat a time near zero as "never".
 const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1000);
 
 /// The time at which a timeout expires.
@@ -42,13 +44,14 @@ const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1000);
 pub enum Deadline {
     /// A virtual time.
     Virtual(Duration),
-    /// A wall-clock time. The corresponding virtual time depends on the offset of the guest's wall clock, which can
-    /// change during the wait.
+    /// A wall-clock time. The corresponding virtual time depends on the skew of the guest's wall clock, and the skew
+    /// can change during the wait.
     Wall(Duration),
 }
 
 impl Deadline {
-    /// Returns the deadline at which the clock `id` shows `reading`.
+    /// Returns a deadline that is reached when a clock shows `reading`. `id` is a Linux clock ID, such as
+    /// `CLOCK_REALTIME`.
     pub fn on_clock(id: i32, reading: Duration) -> Deadline {
         if is_wall_clock(id) {
             Deadline::Wall(reading)
@@ -61,7 +64,7 @@ impl Deadline {
 pub struct Clock {
     pub memory: SharedMemory,
     now: Duration,
-    /// The wall-clock time at virtual time zero, including the clock offset.
+    /// The wall-clock time at virtual time zero, including any clock skew.
     wall_origin: Duration,
 }
 
@@ -82,19 +85,21 @@ impl Clock {
         self.now
     }
 
+    /// Advances virtual time to `now`, and updates the guest's clocks.
     pub fn advance(&mut self, now: Duration) {
         self.now = self.now.max(now);
         for (offset, origin) in [
             (WALL_CLOCK_SHM_OFFSET, self.wall_origin),
             (MONOTONIC_CLOCK_SHM_OFFSET, MONOTONIC_ORIGIN),
         ] {
-            // Reads may have moved the clock ahead, and it must not go back.
+            // Ticks may have put the clock ahead of virtual time. The clock must not go backward.
             let reading = nanoseconds(origin + self.now).max(self.memory.load(offset));
             self.memory.store(offset, reading);
         }
         self.memory.store(READS_LEFT_OFFSET, MAX_UNTRACED_READS);
     }
 
+    /// Sets the skew of the wall clock to `offset_ms` milliseconds.
     pub fn set_offset(&mut self, offset_ms: i64) {
         let magnitude = Duration::from_millis(offset_ms.unsigned_abs());
         let origin = if offset_ms < 0 {
@@ -139,7 +144,7 @@ impl Clock {
         is_exhausted
     }
 
-    /// Returns the deadline at which the monotonic clock has advanced by `timeout`.
+    /// Returns a deadline that is `timeout` after the current reading of the monotonic clock.
     pub fn after(&self, timeout: Duration) -> Deadline {
         let reading = Duration::from_nanos(self.memory.load(MONOTONIC_CLOCK_SHM_OFFSET) as u64);
         Deadline::Virtual(self.now.max(reading.saturating_sub(MONOTONIC_ORIGIN)) + timeout)

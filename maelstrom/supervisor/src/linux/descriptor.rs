@@ -1,5 +1,5 @@
-//! Duplicates of the file descriptors of a guest (a supervised program). The supervisor polls them to find out whether
-//! a system call would block.
+//! Gives the supervisor its own duplicates of a guest's file descriptors. A *guest* is a supervised program. The
+//! supervisor polls a duplicate to find out whether the guest's system call would block.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -10,17 +10,19 @@ use rustix::process::PidfdGetfdFlags;
 
 use super::kernel::spawn;
 
-/// A duplicate of a guest's descriptor, which shares the file position and the status flags with the original.
+/// A duplicate of a guest's file descriptor. The duplicate and the original share their file position and status flags.
 pub struct Descriptor {
     file: OwnedFd,
     pub stat: Stat,
-    /// Declared after `file`, so that it is dropped after the file is closed.
+    /// This field must be declared after `file`, so that the file is closed before the barrier is dropped.
     _barrier: Option<ForkBarrier>,
 }
 
-/// A guard whose destructor waits until concurrent forks have finished. When another thread of the supervisor's process
-/// forks, the child briefly inherits every duplicate. If the guest closed its end of a pipe or socket during that time,
-/// the child's reference would keep the end open, and the peer would see the end-of-file late.
+/// A guard whose destructor waits until all forks that are in progress have finished.
+///
+/// When another thread in the supervisor's process forks, the child briefly inherits all duplicates. Suppose that the
+/// guest closes its end of a pipe or socket during that time. The child's copy would keep that end open, so the other
+/// end would see the end-of-file too late.
 struct ForkBarrier;
 
 impl Drop for ForkBarrier {
@@ -71,7 +73,7 @@ impl Descriptor {
         Ok(rustix::io::ioctl_fionbio(self, !is_blocking)?)
     }
 
-    /// Returns whether this descriptor refers to the file that `other` describes. Both ends of a pipe count as the same
+    /// Returns whether this descriptor and `other` refer to the same file. The two ends of a pipe count as the same
     /// file.
     pub fn is_same_file(&self, other: &Stat) -> bool {
         (self.stat.st_dev, self.stat.st_ino) == (other.st_dev, other.st_ino)

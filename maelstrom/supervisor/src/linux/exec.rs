@@ -1,5 +1,6 @@
-//! Patches the code of a guest (a supervised program) for simulation. A program is patched after `execve`, and a
-//! library when it is mapped.
+//! Patches the code of a *guest* (a program that runs under the supervisor), so that its clocks and random numbers are
+//! simulated. The program itself is patched right after `execve`. A shared library is patched when the guest maps it
+//! into memory.
 
 use std::fs::File;
 use std::io;
@@ -20,19 +21,21 @@ use super::kernel::tracee::{Stop, Tracee};
 use super::thread::{Abort, HandlerResult, Id, Outcome};
 use super::{denied_error, system_error, unsupported_error};
 
-/// `std::random_device::_M_getval` of libstdc++. It uses `rdseed`, which cannot be trapped.
+/// The mangled name of `std::random_device::_M_getval` in libstdc++. This function must be replaced, because it uses
+/// the `rdseed` instruction, which the supervisor cannot trap.
 const RANDOM_DEVICE_SYMBOL: &str = "_ZNSt13random_device9_M_getvalEv";
 
-/// Returns a path through which a guest can open one of the supervisor's open files.
+/// Returns a `/proc` path that lets a guest open the supervisor's `file`.
 pub fn path_for_guest(file: &File) -> String {
     format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
 }
 
 impl Guest {
-    /// Sets up virtual clocks and randomness in a program that is stopped before its first instruction.
+    /// Sets up virtual clocks and seeded random numbers for a new program. The program must be stopped before its first
+    /// instruction.
     pub(super) fn prepare_program(&mut self, tracee: Tracee) -> Result<(), Abort> {
-        // Make the program open and map the supervisor's shared memory, which holds the clocks and the replacements for
-        // the vDSO functions.
+        // Make the program open and map the supervisor's shared memory. That memory holds the virtual clocks, and the
+        // code that replaces the vDSO functions (such as `clock_gettime`).
         let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
         // Store the path below the stack pointer, where the stack is still unused.
@@ -58,6 +61,8 @@ impl Guest {
         injector.call(Sysno::close, &[file])??;
         injector.finish()?;
 
+        // Walk the auxiliary vector. Replace the kernel's random bytes with seeded ones, hide the CPU features that
+        // cannot be simulated, and redirect the vDSO.
         let mut entry = auxiliary_vector_address(tracee, stack)?;
         loop {
             let [key, value] = tracee.read_words(entry)?;
@@ -77,12 +82,13 @@ impl Guest {
         }
     }
 
-    /// Installs two traps in the guest's first process: one for reads of the CPU's timestamp counter, and a seccomp
-    /// filter for system calls. Child processes inherit both.
+    /// Makes the guest's first process trap on system calls (with a seccomp filter) and on reads of the CPU's timestamp
+    /// counter. Child processes inherit both settings.
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
         let trap_counter_arguments = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
         let trap_result = injector.call(Sysno::prctl, &trap_counter_arguments)?;
+        // On aarch64, only recent kernels can trap reads of the counter, so ignore a failure on that architecture.
         if arch::CAN_ALWAYS_TRAP_COUNTER {
             trap_result.map_err(denied_error("prctl(PR_SET_TSC)"))?;
         }
@@ -98,8 +104,8 @@ impl Guest {
         Ok(injector.finish()?)
     }
 
-    /// Handles an executable `mmap`. If it maps libstdc++, the implementation of `random_device` is replaced with code
-    /// that returns seeded random numbers.
+    /// Handles an `mmap` call that maps executable memory. If the call maps libstdc++, this method patches
+    /// `random_device` to return seeded random numbers.
     pub(super) fn handle_executable_mmap(&mut self, id: Id) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
         let [_, length, _, flags, fd, offset] = arguments;
@@ -137,7 +143,7 @@ fn auxiliary_vector_address(tracee: Tracee, stack: u64) -> io::Result<u64> {
     Ok(address + 8)
 }
 
-/// Returns the file offset of an exported function in the shared library at `path`.
+/// Returns the file offset of the exported function `name` in the shared library at `path`.
 fn file_offset(path: &str, name: &str) -> Option<u64> {
     let mut library = Binary::open(File::open(path).ok()?)?;
     let address = library.functions_named(&[name]).pop()?;
@@ -152,7 +158,7 @@ fn symbol_address(library: &ElfBytes<'_, NativeEndian>, name: &str) -> Option<u6
         .map(|symbol| symbol.st_value)
 }
 
-/// Makes the functions of the vDSO at `base` jump to their replacements in the shared memory.
+/// Patches each vDSO function to jump to its replacement in the shared memory. `base` is the address of the vDSO.
 fn redirect_vdso(tracee: Tracee, base: u64) -> Result<(), Abort> {
     // The size of the vDSO is not known in advance, so read one page at a time until the image includes the section
     // headers.
@@ -182,7 +188,7 @@ struct Injector {
     tracee: Tracee,
     saved_registers: Registers,
     original_code: [u8; arch::CALL_AND_TRAP.len()],
-    /// The signals that arrived during the injected calls. They are sent again afterward.
+    /// The signals that arrived during the injected calls. `finish` sends them to the thread again.
     deferred_signals: Vec<i32>,
 }
 
@@ -205,8 +211,8 @@ impl Injector {
         })
     }
 
-    /// Executes a system call in the guest. The inner result is that of the system call, and the outer one reports a
-    /// failure to inject it.
+    /// Executes a system call in the guest. Returns `Err` if the call could not be injected, and `Ok(Err(_))` if the
+    /// system call itself failed.
     fn call(&mut self, call: Sysno, arguments: &[u64]) -> Result<io::Result<u64>, Abort> {
         self.tracee
             .set_registers(self.saved_registers.with_call(call, arguments))?;
@@ -223,6 +229,7 @@ impl Injector {
         Ok(u64::try_from(result).map_err(|_| io::Error::from_raw_os_error(-result as i32)))
     }
 
+    /// Restores the thread's code and registers, and sends the deferred signals.
     fn finish(self) -> io::Result<()> {
         self.tracee.patch(
             self.saved_registers.instruction_pointer(),

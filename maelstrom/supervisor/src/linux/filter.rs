@@ -1,8 +1,9 @@
-//! The seccomp filter, which lists the system calls that go straight to the kernel without a ptrace stop.
+//! The seccomp filter, which decides whether a system call goes straight to the kernel or stops in the supervisor.
 //!
-//! These calls are *untraced*. They do not normally block, and do not reveal time, randomness, real process IDs or real
-//! paths to the guest (the supervised program). Every other call is *traced*: it traps to the supervisor, so an
-//! unexpected call never reaches the kernel.
+//! The calls that go straight to the kernel are *untraced*. They do not normally block. They also give the *guest* (the
+//! supervised program) no access to clocks, randomness, real process IDs or real paths. Every other call is *traced*:
+//! it causes a ptrace stop, and the supervisor decides how to handle it. An unexpected call therefore cannot bypass the
+//! supervisor.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -41,18 +42,19 @@ const UNTRACED: &[Sysno] = &[
     setresgid, setgroups, sched_get_priority_min, sched_get_priority_max, clock_getres, exit_group,
 ];
 
-/// The available filters. If a process has installed both, a call is traced if either filter traces it.
+/// The two variants of the filter. If a process has installed both, a call is traced if either filter traces it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Filter {
     Standard,
-    /// The filter for a guest with non-blocking standard input. Reads from standard input are not traced, but `fcntl`
-    /// calls on it are, because they could reveal that it is non-blocking.
+    /// The filter for a guest whose standard input the supervisor has made non-blocking. Reads from standard input are
+    /// untraced. `fcntl` calls on standard input are traced, because they could reveal the non-blocking mode to the
+    /// guest.
     PolledStdin,
 }
 
 impl Filter {
-    /// Copies the filter into a guest. Returns the arguments of the `seccomp` call that installs it
-    /// in all threads of the process.
+    /// Copies the filter into a guest's memory. Returns the arguments for a `seccomp` call that installs the filter in
+    /// all of the guest's threads.
     pub fn copy_to_guest(self, tracee: Tracee) -> io::Result<[u64; 3]> {
         static STANDARD: LazyLock<Vec<u8>> = LazyLock::new(|| encode(Filter::Standard));
         static POLLED_STDIN: LazyLock<Vec<u8>> = LazyLock::new(|| encode(Filter::PolledStdin));
@@ -60,11 +62,14 @@ impl Filter {
             Filter::Standard => &STANDARD,
             Filter::PolledStdin => &POLLED_STDIN,
         };
+        // The header is a 16-byte `struct sock_fprog`, which holds the program's length and address. The program
+        // follows the header.
         let header = SHARED_ADDRESS + SCRATCH_OFFSET as u64;
         let length = program.len() / size_of::<libc::sock_filter>();
         tracee.write_words(header, [length as u64, header + 16])?;
         tracee.write(header + 16, program)?;
-        // The filter is not a sandbox, so opt out of the slow speculative-execution mitigations that seccomp enables.
+        // By default, seccomp enables slow mitigations against speculative-execution attacks. The filter is not meant
+        // as a sandbox, so `SPEC_ALLOW` turns the mitigations off.
         let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW | libc::SECCOMP_FILTER_FLAG_TSYNC;
         Ok([libc::SECCOMP_SET_MODE_FILTER.into(), flags, header])
     }
@@ -82,6 +87,7 @@ fn encode(filter: Filter) -> Vec<u8> {
 }
 
 fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
+    // Builds a condition that compares a call's argument at `index` with `value`.
     let argument = |index, comparison, value: i32| {
         SeccompCondition::new(index, SeccompCmpArgLen::Dword, comparison, value as u64)
     };
@@ -92,11 +98,11 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
         argument(1, Ne, libc::F_SETPIPE_SZ)?,
         argument(1, Ne, libc::F_SETFL)?,
     ];
-    // Each of these calls is untraced if all of its conditions hold.
+    // Each of these calls is untraced if all of its conditions hold. Descriptors 0 to 2 are the standard streams.
     let mut conditional_rules = vec![
-        // Do not trace short writes to a standard stream, because that would add several stops per message. Such a
-        // write blocks if the pipe is full. It is atomic, however, so the supervisor's watchdog thread can interrupt it
-        // without side effects.
+        // Do not trace small writes to a standard stream, because tracing them would add several ptrace stops per
+        // message. Such a write can block if the pipe is full. That is harmless: the write is atomic, so the
+        // supervisor's watchdog thread can interrupt it without side effects.
         (
             write,
             vec![argument(0, Le, 2)?, argument(2, Le, libc::PIPE_BUF as i32)?],
@@ -112,7 +118,7 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
                 argument(1, Ne, libc::FIONBIO as i32)?,
             ],
         ),
-        // Do not trace `fstat` on the standard streams, because Java calls it before each read.
+        // Do not trace `fstat` on the standard streams, because Java calls `fstat` before each read.
         (fstat, vec![argument(0, Le, 2)?]),
         (
             FSTATAT,
@@ -124,7 +130,7 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
     if filter == Filter::PolledStdin {
         untraced_fcntl_conditions.push(argument(0, Ne, 0)?);
         conditional_rules.push((read, vec![argument(0, Eq, 0)?]));
-        // Do not trace polls with a zero timeout, because Go's runtime makes one before each wait.
+        // Do not trace `epoll_pwait` if its timeout is zero. Go's runtime makes such a call before each blocking wait.
         conditional_rules.push((epoll_pwait, vec![argument(3, Eq, 0)?]));
     }
     conditional_rules.push((fcntl, untraced_fcntl_conditions));

@@ -1,7 +1,10 @@
-//! The state of one guest (a supervised program), and the implementation of its public methods.
+//! The state of one *guest*, a program that the supervisor runs in virtual (simulated) time. The crate's public `Guest`
+//! type forwards its methods to the implementation here.
 //!
-//! A guest sees *virtual IDs*, which are derived from the seed, instead of the kernel's real process and thread IDs. A
-//! guest is *suspended* for some virtual time if it keeps running or printing without becoming idle.
+//! A guest never sees the kernel's real process and thread IDs. It sees *virtual IDs*, which are derived from the seed.
+//!
+//! If a guest keeps running or printing without ever becoming idle, the supervisor *suspends* it: the guest does not
+//! run again until some virtual time has passed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -27,15 +30,15 @@ use super::thread::{Abort, Id, Process, Thread};
 use super::{SharedState, denied_error, system_error};
 use crate::Error;
 
-/// The parent ID that the guest's first process sees. It is not 1, because a process whose parent ID is 1 would
-/// conclude that it has been orphaned.
+/// The ID that `getppid` returns in the guest's first process. The ID must not be 1, or the process would conclude that
+/// it has been orphaned.
 pub const EXTERNAL_PARENT_ID: Id = FIRST_ID_RANGE.start - 1;
 
 /// The virtual ID of the process that adopts orphans.
 pub const INIT_ID: Id = 1;
 
-/// The range from which the first virtual ID is sampled. Real IDs never exceed 2²², so a virtual ID that leaks to the
-/// kernel cannot refer to an unrelated process.
+/// The range from which the first virtual ID is sampled. The range lies above 2²², the highest possible real ID. If a
+/// virtual ID is passed to the kernel by mistake, it therefore cannot refer to an unrelated process.
 pub const FIRST_ID_RANGE: std::ops::Range<Id> = 5_000_000..9_000_000;
 
 pub struct Guest {
@@ -48,7 +51,7 @@ pub struct Guest {
     pub(super) timers: Timers,
     /// `Some` while the guest is a Go program that waits for its standard input in Go's network poller.
     pub(super) poller: Option<Poller>,
-    /// `Some` if threads may be paused in the middle of their work.
+    /// `Some` if preemption is enabled, which lets the supervisor pause a thread in the middle of its work.
     pub(super) preemption: Option<Preemption>,
     pub(super) first_process: Id,
     /// The most recently assigned virtual ID.
@@ -58,19 +61,21 @@ pub struct Guest {
     pub(super) entropy_rng: Xoshiro256PlusPlus,
     /// The source of scheduling decisions.
     pub(super) scheduler_rng: Xoshiro256PlusPlus,
-    /// The time at which the guest must run even if no timeout expires, because it has new input or its suspension
-    /// ends.
+    /// The time of the next wake-up that is not caused by a timeout. It is set when new input arrives, and when the
+    /// guest is suspended.
     pub(super) pending_wake: Option<Duration>,
-    /// The earliest timeout among the guest's threads and timers.
+    /// The earliest time at which a thread's timeout or a timer expires.
     pub(super) next_timeout: Option<Duration>,
-    /// The number of consecutive calls to `run` that ended with the guest being suspended.
+    /// The number of times in a row that `run` has suspended the guest. It is zero if the guest is not suspended.
     pub(super) consecutive_suspensions: u32,
     /// Whether the guest has called `listen` on any socket.
     pub(super) has_listened: bool,
     pub(super) has_created_real_files: bool,
-    /// The port that the guest requested for each socket. The socket is really bound to an arbitrary free port.
+    /// The port that the guest requested for each socket. The supervisor binds the socket to an arbitrary free port
+    /// instead.
     pub(super) ports: BTreeMap<Inode, u16>,
     pub(super) exit_status: Option<ExitStatus>,
+    /// The names of the system calls that failed with `ENOSYS` because the supervisor does not simulate them.
     pub(super) refused_calls: BTreeSet<&'static str>,
     /// The number of ptrace stops so far.
     pub(super) stops: u64,
@@ -152,10 +157,12 @@ impl Guest {
         }
     }
 
+    /// Returns the number of input bytes that the supervisor has not yet written to the guest's pipe.
     pub fn unread_stdin(&self) -> usize {
         self.streams.input.len()
     }
 
+    /// Returns whether the guest has read all of its input.
     pub fn has_read_stdin(&self) -> bool {
         self.streams.is_stdin_empty()
     }
@@ -166,19 +173,22 @@ impl Guest {
 
     pub fn run(&mut self, now: Duration) -> Result<(), Error> {
         if now > self.clock.now() {
-            // Reseed the generators at each new virtual time. A cold cache on disk, such as a build cache, can change
-            // how much randomness a guest consumes during startup, and that must not affect the rest of the run.
+            // Reseed the random number generators whenever virtual time advances. The amount of randomness that a guest
+            // consumes during startup can vary, for example if a build cache on disk is cold. Reseeding keeps such a
+            // difference from affecting the rest of the run.
             let key = self.seed ^ (now.as_nanos() as u64).wrapping_mul(0xd134_2543_de82_ef95);
             self.entropy_rng = Xoshiro256PlusPlus::seed_from_u64(key);
             self.scheduler_rng = Xoshiro256PlusPlus::seed_from_u64(!key);
         }
         self.clock.advance(now);
+        // The watchdog aborts a guest that computes for too long at one instant of virtual time.
         self.shared.watchdog.begin_instant();
         self.pending_wake = None;
         let result = self.run_until_idle().and_then(|()| self.check_budget());
         if result.is_err() || self.exit_status.is_some() {
             self.kill();
         }
+        // Preemption starts only once the guest has written to standard output.
         self.begin_preemption_after_output();
         self.update_next_timeout();
         result
@@ -220,13 +230,14 @@ impl Guest {
             .filter_map(|(id, thread)| self.wait_deadline(*id, thread))
             .chain(self.timers.deadlines())
             .map(|deadline| self.clock.expiry(deadline));
-        // A suspended guest may have timeouts that have already expired. Defer them until the suspension ends.
+        // Ignore all timeouts while the guest is suspended. An expired timeout would wake the guest before its
+        // suspension ends.
         self.next_timeout = timeouts.min().filter(|_| self.consecutive_suspensions == 0);
     }
 
     fn kill(&mut self) {
-        // Killing the first process would set the exit status, so restore the status afterward. A kill by the
-        // supervisor must not be reported as the guest's own exit.
+        // Killing the first process overwrites the exit status, so save the status and restore it afterward. Otherwise
+        // this kill would be reported as the guest's own exit.
         let exit_status = self.exit_status;
         while let Some(thread) = self.threads.values().next() {
             self.terminate_process(thread.process);
@@ -247,7 +258,8 @@ impl Guest {
         (thread.tracee, thread.registers.arguments())
     }
 
-    /// Returns a duplicate of the file descriptor `fd` in the process of thread `id`.
+    /// Returns a duplicate of one of the guest's file descriptors. `fd` is the descriptor's number, as seen by thread
+    /// `id`.
     pub(super) fn descriptor(&self, id: Id, fd: u64) -> io::Result<Descriptor> {
         let process = &self.processes[&self.threads[&id].process];
         Descriptor::duplicate(&process.pidfd, fd as i32)

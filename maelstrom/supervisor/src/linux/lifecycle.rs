@@ -1,7 +1,8 @@
 //! Handles the creation and termination of threads and processes.
 //!
 //! A *guest* is a supervised program. It sees *virtual IDs* (`Id`) instead of the kernel's real process and thread IDs.
-//! The *leader* of a process is its main thread, whose ID is also the process ID.
+//! A `Tracee` identifies a thread by its real ID. The *leader* of a process is its main thread, whose ID is also the
+//! process ID.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -17,8 +18,8 @@ use super::preempt::breakpoints::Breakpoints;
 use super::thread::{Abort, Event, HandlerResult, Id, Outcome, Process, Resume, Thread, Wait};
 use super::unsupported_error;
 
-/// The interval, in real time, at which the supervisor polls for the completion of an `execve` in a multithreaded
-/// process.
+/// How often the supervisor checks whether an `execve` in a multithreaded process has completed. This is real time, not
+/// the guest's virtual time.
 const EXEC_POLL_INTERVAL: Duration = Duration::from_micros(100);
 
 impl Guest {
@@ -54,7 +55,7 @@ impl Guest {
         }
         tracee.resume_to_call(0)?;
         if self.next_stop(tracee)? != Stop::Clone {
-            // The call failed, or the kernel restarts it after a signal.
+            // Either the call failed, or a signal interrupted it and the kernel will restart it.
             return Ok(Outcome::PROCEED);
         }
 
@@ -73,7 +74,8 @@ impl Guest {
             self.add_process(new_id, new_tracee, creator, self.processes[&creator].group)?;
             *self.breakpoints(new_id) = self.breakpoints(id).clone();
         }
-        // The kernel has stored the real ID at these addresses, so overwrite it with the virtual ID.
+        // With the `SETTID` flags, the kernel has stored the new thread's real ID in the guest's memory. Overwrite it
+        // with the virtual ID.
         if has_flag(libc::CLONE_PARENT_SETTID) {
             tracee.write_i32(parent_tid_address, new_id)?;
         }
@@ -125,7 +127,8 @@ impl Guest {
         Ok(Outcome::Gone)
     }
 
-    /// Waits for an `execve` that cannot finish until the supervisor has reaped the other threads.
+    /// Waits for an `execve` in a multithreaded process. The call cannot finish until the supervisor has reaped the
+    /// other threads.
     fn await_threaded_exec(&mut self, process: Id, caller: Tracee) -> Result<Stop, Abort> {
         let tracees: Vec<Tracee> = self
             .threads_of(process)
@@ -147,7 +150,7 @@ impl Guest {
                     _ => {}
                 }
             }
-            // The process is known to have exited only once its leader has been reaped.
+            // Give up if the whole process has exited. Its `status` is set when its leader is reaped.
             if self.processes[&process].status.is_some() {
                 return Err(Abort::Exiting);
             }
@@ -173,8 +176,8 @@ impl Guest {
             self.wake_futex(process, exit_futex, u32::MAX, 1);
         }
         if id == process {
-            // Keep the leader stopped until it is the last thread, because the supervisor cannot duplicate the
-            // descriptors of a process whose leader has exited.
+            // Keep the leader stopped until all other threads have exited. Once a leader has exited, the supervisor can
+            // no longer duplicate the file descriptors of its process.
             self.thread(id).exit_futex = 0;
             let wait = Wait::new(Event::LastThread, Resume::Proceed).on_signal(None);
             return Ok(Outcome::Wait(wait));
@@ -187,15 +190,14 @@ impl Guest {
         Ok(Outcome::Gone)
     }
 
-    /// Kills a process, reaps its threads and notifies its parent. This is also called for a process that is already
-    /// exiting.
+    /// Kills a process, reaps its threads and notifies its parent. The process may already be exiting.
     pub(super) fn terminate_process(&mut self, process: Id) {
         if let Some(leader) = self.threads.get(&process) {
             // If the process is already exiting, the signal does not change its exit status.
             let _ = leader.tracee.signal_process(libc::SIGKILL);
         }
-        // Reap in descending ID order, because the kernel reports the leader, which has the lowest ID,
-        // only after the other threads.
+        // The kernel reports the leader's exit only after the other threads are reaped. The leader has the lowest ID,
+        // so reap in descending ID order.
         for id in self.threads_of(process).into_iter().rev() {
             let tracee = self.thread(id).tracee;
             if let Ok(status) = tracee.reap() {
@@ -204,6 +206,7 @@ impl Guest {
             self.threads.remove(&id);
         }
         self.timers.remove_all(process);
+        // Forget the children that have already exited. The init process adopts the remaining children.
         self.processes
             .retain(|_, child| child.parent != process || child.status.is_none());
         for child in self.processes.values_mut() {
@@ -230,8 +233,8 @@ impl Guest {
         });
     }
 
-    /// Removes a reaped thread, whose real ID is no longer valid. If it was the leader of a process, records the exit
-    /// status.
+    /// Removes a thread that has been reaped, because its real ID is no longer valid. If the thread was the leader of a
+    /// process, records the exit status of that process.
     pub(super) fn remove_reaped_thread(&mut self, tracee: Tracee, status: ExitStatus) {
         self.threads.retain(|_, thread| thread.tracee != tracee);
         for (id, process) in &mut self.processes {
@@ -252,8 +255,8 @@ impl Guest {
             .collect()
     }
 
-    /// Wakes each blocked thread for which `has_occurred` returns true. The predicate receives the thread's process ID
-    /// and the awaited event.
+    /// Wakes each blocked thread for which `has_occurred` returns true. The predicate receives the ID of the thread's
+    /// process and the event that the thread is waiting for.
     fn wake_where(&mut self, has_occurred: impl Fn(Id, &Event) -> bool) {
         for thread in self.threads.values_mut() {
             if thread

@@ -1,4 +1,6 @@
-//! The supervisor for Linux on x86-64 and aarch64.
+//! The implementation of the supervisor for Linux on x86-64 and aarch64. The supervisor runs programs under ptrace and
+//! in virtual time. These programs are called *guests*. The public `Supervisor` at the crate root wraps this
+//! implementation and documents its methods.
 //!
 //! Only the modules `arch` and `kernel` contain `unsafe` code.
 
@@ -37,15 +39,18 @@ use mounts::Mounts;
 use preempt::points::SyncPointCache;
 use watchdog::Watchdog;
 
-/// The state that a supervisor shares with its guests (the programs that it runs). Holding it in an `Rc` makes a guest
-/// `!Send`, which keeps the guest on the thread that traces it.
+/// The state that a supervisor shares with its guests. Each guest refers to this state through an `Rc`, so a guest is
+/// not `Send`. That is intended, because only the thread that started tracing a guest may control it.
 struct SharedState {
+    /// A thread that interrupts a guest if the guest runs or blocks for too long without a ptrace stop.
     watchdog: Watchdog,
-    /// The CPU time that a thread may use between two ptrace stops.
+    /// The CPU time that a guest's thread may use between two ptrace stops.
     max_cpu_time: Duration,
     mounts: RefCell<Mounts>,
     preemption_enabled: Cell<bool>,
+    /// For each binary, the locations of its lock operations. If preemption is enabled, threads may be paused there.
     sync_points: RefCell<SyncPointCache>,
+    /// Keeps the supervisor's thread pinned to one core until this state is dropped.
     _pin: PinGuard,
 }
 
@@ -53,7 +58,7 @@ pub struct Supervisor(Rc<SharedState>);
 
 impl Supervisor {
     pub fn new(max_cpu_time: Duration) -> Result<Supervisor, Error> {
-        // Start the watchdog thread first, so that it does not inherit this thread's CPU affinity.
+        // Start the watchdog thread before pinning this thread, so that the watchdog does not inherit the CPU affinity.
         let watchdog = Watchdog::start(max_cpu_time).map_err(system_error("start its watchdog"))?;
         let _pin =
             PinGuard::to_least_used_core().map_err(system_error("pin its thread to a core"))?;
@@ -67,6 +72,7 @@ impl Supervisor {
         })))
     }
 
+    /// Makes `directory` available to guests at the path `name`, such as `/data`.
     pub fn mount(&self, directory: &Path, name: &Path) -> Result<(), Error> {
         let mut mounts = self.0.mounts.borrow_mut();
         mounts
@@ -74,6 +80,7 @@ impl Supervisor {
             .map_err(system_error("read a directory"))
     }
 
+    /// Redirects the temporary files that guests create in `/tmp` to `directory`.
     pub fn divert_temporary_files(&self, directory: &Path) {
         self.0.mounts.borrow_mut().temporary_directory = Some(directory.to_owned());
     }
@@ -87,7 +94,8 @@ impl Supervisor {
     }
 }
 
-/// Returns a function that turns a kernel error into [`Error::System`].
+/// Returns a function that turns a kernel error into [`Error::System`]. `action` says what the supervisor was trying to
+/// do.
 fn system_error<E: Into<io::Error>>(action: &'static str) -> impl Fn(E) -> Error {
     move |source| Error::System {
         action,
@@ -95,7 +103,8 @@ fn system_error<E: Into<io::Error>>(action: &'static str) -> impl Fn(E) -> Error
     }
 }
 
-/// Returns a function that turns a kernel error into [`Unavailable::Denied`].
+/// Returns a function that turns a kernel error into [`Unavailable::Denied`]. `facility` names the kernel feature that
+/// the supervisor was trying to use.
 fn denied_error<E: Into<io::Error>>(facility: &'static str) -> impl Fn(E) -> Error {
     move |source| {
         Error::Unavailable(Unavailable::Denied {

@@ -1,5 +1,5 @@
-//! Mounted directories, and the virtual timestamps of their files. A *mounted directory* is a real directory that
-//! guests (supervised programs) see under a fixed path.
+//! Tracks mounted directories and the timestamps of their files. A *guest* is a program that runs under the supervisor,
+//! in virtual time. A *mounted directory* is a real directory that guests see under a fixed path.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
@@ -41,7 +41,7 @@ impl From<&Stat> for Inode {
     }
 }
 
-/// The timestamps of a file, according to the guest's wall clock. Reading the file does not update them.
+/// The virtual timestamps of a file, according to the guest's wall clock. Reading the file does not update them.
 #[derive(Clone, Copy)]
 pub struct Timestamps {
     pub created: Duration,
@@ -69,12 +69,13 @@ struct Mount {
 #[derive(Default)]
 pub struct Mounts {
     mounts: Vec<Mount>,
-    /// The directory to which temporary files in `/tmp` are redirected, or `None` if they are not redirected.
+    /// The real directory that holds the temporary files that guests create in `/tmp`. If this is `None`, those files
+    /// are not redirected.
     pub temporary_directory: Option<PathBuf>,
     /// The names of the redirected files.
     redirected_names: BTreeSet<OsString>,
-    /// The timestamps of every file in the mounted directories. When a file is deleted, its entry remains until a guest
-    /// creates another file with the same inode.
+    /// The timestamps of every file in the mounted directories. The timestamps of a deleted file remain in this map
+    /// until a guest creates another file with the same inode.
     files: BTreeMap<Inode, Timestamps>,
 }
 
@@ -90,7 +91,8 @@ impl Mounts {
         Ok(())
     }
 
-    /// Gives `path` and all files below it virtual timestamps, which are the wall-clock time at virtual time zero.
+    /// Records timestamps for `path` and all files below it. Every timestamp is `WALL_CLOCK_ORIGIN`, the time that a
+    /// guest's wall clock shows when virtual time starts.
     fn register_existing_files(&mut self, path: &Path) -> io::Result<()> {
         let file = path.symlink_metadata()?;
         self.files
@@ -103,8 +105,8 @@ impl Mounts {
         Ok(())
     }
 
-    /// Redirects a temporary file that a guest is about to create, if the file is directly in `/tmp` and does not exist
-    /// yet.
+    /// Redirects `path` to `temporary_directory` if `path` is directly in `/tmp` and does not exist yet. Call this just
+    /// before a guest creates a temporary file.
     pub fn redirect_temporary_file(&mut self, path: &Path) {
         if path.parent() == Some(Path::new(TMP)) && path.symlink_metadata().is_err() {
             self.redirected_names
@@ -112,7 +114,8 @@ impl Mounts {
         }
     }
 
-    /// Translates a guest's path to the real path, if it is in a mounted directory or has been redirected.
+    /// Translates a guest's path to the real path. Returns `None` unless the path is in a mounted directory or has been
+    /// redirected.
     pub fn real_path(&self, path: &Path) -> Option<PathBuf> {
         let name = path
             .strip_prefix(TMP)
@@ -126,7 +129,8 @@ impl Mounts {
             .find_map(|mount| replace_prefix(path, &mount.guest_path, &mount.real_path))
     }
 
-    /// Translates a real path to the path that a guest sees, if it is in a mounted directory.
+    /// Translates a real path to the path that a guest sees. Returns `None` if the path is outside the mounted
+    /// directories.
     pub fn guest_path(&self, path: &Path) -> Option<PathBuf> {
         self.mounts
             .iter()
@@ -145,8 +149,8 @@ impl Mounts {
         }
     }
 
-    /// Records that `path` was added to or removed from its parent directory. Returns whether the parent is, or is
-    /// inside, a mounted directory.
+    /// Records that `path` was added to or removed from its parent directory. Returns whether `path` is somewhere below
+    /// a mounted directory.
     pub fn record_entry_change(&mut self, path: &Path, now: Duration) -> bool {
         let Some(directory) = path.parent().and_then(|parent| parent.metadata().ok()) else {
             return false;
@@ -167,8 +171,9 @@ impl Mounts {
     }
 }
 
-/// Replaces the prefix `old` of a path with `new`. Unlike [`Path::strip_prefix`], this keeps a trailing slash or dot,
-/// which matters to the kernel.
+/// Replaces the prefix `old` of `path` with `new`, or returns `None` if `path` does not have that prefix. Unlike
+/// [`Path::strip_prefix`], this function keeps a trailing `/` or `/.`, because the kernel treats such a path
+/// differently.
 fn replace_prefix(path: &Path, old: &Path, new: &Path) -> Option<PathBuf> {
     let rest = path
         .as_os_str()

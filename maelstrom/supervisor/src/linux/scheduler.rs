@@ -1,9 +1,11 @@
 //! Runs the threads of a guest (a supervised program) one at a time, in an order determined by the seed.
 //!
-//! A thread's *time slice* lasts from the moment it is scheduled until it yields, blocks or exits. If preemption is
-//! enabled, a thread can also be *paused* for a short virtual time in the middle of its work (see module `preempt`).
-//! The *watchdog* is a supervisor thread that interrupts a guest thread if it runs or blocks for too long without a
-//! ptrace stop.
+//! A thread's *time slice* starts when the thread is scheduled, and ends when it yields, blocks or exits. If preemption
+//! is enabled, a thread can also be *paused* in the middle of its work. A pause lasts for a short period of virtual
+//! time (see module `preempt`).
+//!
+//! The *watchdog* is a thread of the supervisor. It interrupts any guest thread that runs or blocks for too long
+//! without a ptrace stop.
 
 use std::io;
 use std::time::Duration;
@@ -26,24 +28,26 @@ use super::thread::{
 use super::watchdog::Alarm;
 use crate::Error;
 
-/// A whole guest is *suspended* for some virtual time after this many context switches, or this many bytes of output,
-/// at one virtual time. Otherwise, threads that keep waking each other or keep printing would prevent virtual time from
-/// advancing.
+/// The maximum number of context switches at a single instant of virtual time. If a guest reaches this limit, all of
+/// its threads are *suspended* while virtual time advances a little. Without a limit, two threads that keep waking each
+/// other would prevent virtual time from advancing.
 const MAX_SWITCHES: u32 = 1000;
+/// The maximum amount of output at a single instant of virtual time. A guest that exceeds this limit is suspended too.
 const MAX_OUTPUT_BYTES: usize = 1 << 20;
 
-/// The longest suspension. Consecutive suspensions start at [`RESOLUTION`] and double up to this length. A burst of
-/// work is therefore barely delayed, and a guest that is never idle uses about as much CPU time as it would without
-/// simulation.
+/// The maximum length of a suspension. The first suspension lasts for [`RESOLUTION`], and each consecutive suspension
+/// is twice as long as the previous one. A short burst of work is therefore barely delayed. A guest that is never idle
+/// soon reaches this maximum, and then uses about as much CPU time as it would without simulation.
 const MAX_SUSPENSION: Duration = Duration::from_millis(50);
 
-/// If several threads are runnable, the scheduled thread is made to yield at its next write to a standard stream with
-/// probability 1/N, where N is this number. This exposes races around logging and sending. Each such yield costs
-/// several ptrace stops, because these writes normally bypass the supervisor.
+/// If several threads are runnable, the scheduler sometimes ends a time slice just before a write to stdout or stderr.
+/// It does so for one in this many time slices, chosen at random. This exposes races around logging and sending
+/// messages. Each such time slice costs several extra ptrace stops, because these writes normally bypass the
+/// supervisor.
 const YIELD_AT_WRITE_ODDS: u32 = 4;
 
-/// The number of times that a thread may poll or yield without blocking. Event loops do so a few times per message. A
-/// thread that exceeds this limit is considered to be in a busy loop, and is delayed at each further poll.
+/// A thread is considered to be in a busy loop once it has polled or yielded this many times without blocking. Each
+/// further poll or yield then delays the thread. A normal event loop polls only a few times per message.
 const BUSY_LOOP_THRESHOLD: u32 = 64;
 
 /// The longest delay per iteration of a busy loop. A longer delay would make the loop's timers noticeably late.
@@ -57,15 +61,16 @@ const ERESTARTSYS: i64 = 512;
 struct TimeSlice {
     /// Whether the time slice ends at the thread's next write to a standard stream.
     yields_at_write: bool,
-    /// Whether the thread has filled an output pipe. The pipes are then drained before each write.
+    /// Whether the thread has filled an output pipe. If so, the supervisor drains the pipes before each further write.
     has_filled_pipe: bool,
     /// The number of output bytes that were buffered when the time slice began.
     initial_output_len: usize,
-    /// The remaining number of places at which the thread may be paused in this time slice.
+    /// The number of remaining opportunities to pause the thread in this time slice.
     opportunities: PauseOpportunities,
-    /// The descriptor (1 or 2) of the write that the kernel is executing, if the thread may be paused after that write.
+    /// The file descriptor (1 or 2) of the write in progress. It is set only if the thread may be paused after the
+    /// write.
     pending_write: Option<u64>,
-    /// The thread's registers at each watchdog interrupt, which show whether it is spinning.
+    /// The thread's register values at each interrupt by the watchdog. They show whether the thread is spinning.
     samples: RegisterSamples,
 }
 
@@ -98,8 +103,8 @@ impl Guest {
             }
             let is_only_runnable = runnable.len() == 1;
             self.deprioritize_paused_threads(&mut runnable);
-            // Consume randomness only if several threads are runnable, so that single-threaded work, such as filling a
-            // cache, does not affect later scheduling decisions.
+            // Use the RNG only if there is a choice between threads. That way, the amount of single-threaded work (such
+            // as filling a cache) does not affect later scheduling decisions.
             let ((id, resume), yields_at_write) = match runnable[..] {
                 [only] => (only, false),
                 _ => (
@@ -133,7 +138,8 @@ impl Guest {
             runnable.extend(resume.map(|resume| (*id, resume)));
         }
         // Linux delivers a process-directed signal to the main thread if possible, and Python relies on that. Under the
-        // supervisor, the signal goes to whichever thread runs next, so run the main thread first.
+        // supervisor, the signal goes to whichever thread runs next. So if a process has a new signal, run its main
+        // thread first. The main thread has the same ID as the process.
         for (id, process) in &mut self.processes {
             if std::mem::take(&mut process.has_new_signal)
                 && let Some(leader) = runnable.iter().find(|(thread, _)| thread == id)
@@ -144,7 +150,8 @@ impl Guest {
         Ok(runnable)
     }
 
-    /// Collects output, and returns the blocked threads for which an awaited descriptor is ready.
+    /// Collects the guest's output, and polls the descriptors that blocked threads are waiting for. Returns the threads
+    /// whose descriptors are ready.
     fn poll_files(&mut self) -> io::Result<Vec<Id>> {
         let outputs = &self.streams.outputs;
         let mut files = Vec::with_capacity(8);
@@ -258,9 +265,9 @@ impl Guest {
                 return self.interrupt_sleep(id, end, address);
             }
             Resume::Interrupt => {
-                // The thread has to pass through a system call before that call can be reported as interrupted. Run the
-                // harmless `getuid`, because the guest's own call could block, or contain a simulated process ID that
-                // the kernel does not know.
+                // The thread must pass through the kernel before its system call can be reported as interrupted.
+                // Execute the harmless `getuid` for this purpose. The guest's own call could block, or could contain a
+                // simulated process ID that the kernel does not know.
                 self.execute_call(id, Sysno::getuid, &[])?;
                 return Ok(Outcome::Continue(Resume::InterruptAfterAttempt));
             }
@@ -314,8 +321,9 @@ impl Guest {
                     }
                 }
                 Stop::Call => {
-                    // `maybe_pause` takes a number that identifies the location. `stream` stands for the location
-                    // before the write, and `!stream` for the location after it.
+                    // `maybe_pause` needs a number that identifies where the thread is. The descriptor `stream`
+                    // identifies the point before the write, and its bitwise complement identifies the point after the
+                    // write.
                     if let Some(stream) = time_slice.pending_write.take()
                         && let Some(pause) = self.maybe_pause(
                             id,
@@ -340,10 +348,12 @@ impl Guest {
         }
     }
 
-    /// Decides whether the time slice ends before a write to a standard stream, and returns the outcome if so.
+    /// Decides whether the time slice ends before a write to stdout or stderr. Returns the thread's yield or pause if
+    /// so, and `None` if the write may proceed.
     ///
-    /// Most short writes bypass this check until the thread has filled a pipe. Any pipe fills up long before
-    /// [`MAX_OUTPUT_BYTES`] is reached, so the decision does not depend on the pipe's capacity.
+    /// Most short writes bypass this method until the thread has filled a pipe. Any pipe fills up long before the
+    /// output reaches [`MAX_OUTPUT_BYTES`], so no write near that limit bypasses this method. The decision therefore
+    /// does not depend on the pipe's capacity.
     fn check_yield_before_write(
         &mut self,
         id: Id,
@@ -406,8 +416,8 @@ impl Guest {
         }
     }
 
-    /// Executes `call` in place of the thread's current system call, and returns the result. `call` must not block.
-    /// Afterward, the thread must be resumed with `Resume::Return` or `Resume::Restart`.
+    /// Executes `call` in place of the thread's current system call, and returns the result. The caller must ensure
+    /// that `call` cannot block, and must afterward resume the thread with `Resume::Return` or `Resume::Restart`.
     pub(super) fn execute_call(
         &mut self,
         id: Id,
@@ -421,7 +431,7 @@ impl Guest {
         Ok(tracee.registers()?.result())
     }
 
-    /// Executes another system call in the same thread after [`execute_call`](Guest::execute_call).
+    /// Executes a further system call in a thread that has just been through [`execute_call`](Guest::execute_call).
     pub(super) fn execute_extra_call(
         &mut self,
         id: Id,
@@ -431,8 +441,8 @@ impl Guest {
         let thread = self.thread(id);
         let tracee = thread.tracee;
         tracee.set_registers(thread.registers.with_restart())?;
-        // The thread executes its system call instruction again, so this stops at the entry of that call, not at its
-        // exit.
+        // The thread has been rewound to its system call instruction. Its next stop is therefore the entry of that
+        // call, and `finish_call` returns there instead of at the exit.
         self.finish_call(tracee)?;
         self.execute_call(id, call, arguments)
     }
@@ -447,7 +457,8 @@ impl Guest {
         }
     }
 
-    /// Blocks a thread that has made a blocking call. Such a thread is not in a busy loop, so its poll count is reset.
+    /// Makes a thread wait because it has made a blocking call. Such a thread is not in a busy loop, so this method
+    /// resets its count of polls.
     pub(super) fn block_thread(&mut self, id: Id, wait: Wait) -> HandlerResult {
         self.thread(id).idle_polls = 0;
         Ok(Outcome::Wait(wait))
@@ -470,7 +481,7 @@ impl Guest {
         })
     }
 
-    /// Delays a thread in a call that does not normally block. Signals do not interrupt the delay.
+    /// Delays a system call that would normally return at once. Signals do not interrupt the delay.
     pub(super) fn delay_thread(&self, duration: Duration, resume: Resume) -> Outcome {
         let wait = Wait::new(Event::Never, resume)
             .until(Some(self.clock.after(duration)), resume)

@@ -1,8 +1,9 @@
 //! The pipes for the standard streams of a guest (a supervised program).
 //!
-//! The stdin pipe is shrunk to a fixed capacity of two pages, like every pipe that the guest creates, so that runs are
-//! reproducible. The stdout and stderr pipes keep the kernel's larger default capacity, which is faster. A guest cannot
-//! observe that capacity, because a full output pipe is drained immediately.
+//! To make runs reproducible, the supervisor shrinks the stdin pipe to a fixed capacity of two pages. It does the same
+//! to every pipe that the guest creates. The stdout and stderr pipes keep the kernel's larger default capacity, because
+//! larger pipes are faster. A guest cannot observe that capacity, because the supervisor drains a full output pipe
+//! immediately.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
@@ -20,7 +21,7 @@ const PIPE_CAPACITY: usize = 64 * 1024;
 
 pub struct Streams {
     stdin: PipeWriter,
-    /// The input that did not fit into the pipe yet.
+    /// The input that is waiting for space in the stdin pipe.
     pub input: VecDeque<u8>,
     /// Standard output and standard error.
     pub outputs: [Output; 2],
@@ -29,7 +30,7 @@ pub struct Streams {
 pub struct Output {
     pub pipe: PipeReader,
     stat: Stat,
-    /// The output that has been collected, but not yet taken by the supervisor's caller.
+    /// The bytes that have been read from the pipe, but that `take` has not returned yet.
     pub bytes: Vec<u8>,
 }
 
@@ -54,7 +55,7 @@ impl Streams {
         })
     }
 
-    /// Moves as much input into the pipe as fits.
+    /// Moves bytes from `input` into the stdin pipe, until `input` is empty or the pipe is full.
     pub fn feed_stdin(&mut self) {
         if self.input.is_empty() {
             return;
@@ -67,7 +68,7 @@ impl Streams {
         }
     }
 
-    /// Returns whether the guest has read all input, so that both the buffer and the pipe are empty.
+    /// Returns whether the guest has read all input, which means that both `input` and the stdin pipe are empty.
     pub fn is_stdin_empty(&self) -> bool {
         self.input.is_empty() && rustix::io::ioctl_fionread(&self.stdin) == Ok(0)
     }
@@ -89,7 +90,7 @@ impl Streams {
         rustix::fs::fstat(&self.stdin).is_ok_and(|stat| file.is_same_file(&stat))
     }
 
-    /// Returns the number of output bytes that the caller has not taken.
+    /// Returns the total number of bytes in the stdout and stderr buffers.
     pub fn buffered_output_len(&self) -> usize {
         self.outputs.iter().map(|output| output.bytes.len()).sum()
     }
@@ -115,7 +116,8 @@ impl Output {
         }
     }
 
-    /// Removes and returns the buffered bytes. They are copied, so that the buffer's large allocation is reused.
+    /// Removes and returns the buffered bytes. The bytes are copied rather than moved, so that the buffer keeps its
+    /// large allocation.
     pub fn take(&mut self) -> Vec<u8> {
         let bytes = self.bytes.clone();
         self.bytes.clear();

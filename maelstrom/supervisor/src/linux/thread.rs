@@ -21,25 +21,25 @@ use crate::Error;
 pub type Id = i32;
 
 pub struct Process {
-    /// The main thread, whose real ID is the real process ID.
+    /// The main thread. Its kernel thread ID is also the kernel's ID for the process.
     pub leader: Tracee,
     pub pidfd: OwnedFd,
     pub parent: Id,
     pub group: Id,
-    /// The exit status, if the process has exited but its parent has not waited for it yet.
+    /// The exit status. It is set from the time the process exits until its parent waits for it.
     pub status: Option<ExitStatus>,
-    /// The addresses of the system call instructions that the supervisor has already inspected, to see whether they can
-    /// be patched to use a fast path for Go's runtime.
+    /// The addresses of the system call instructions that the supervisor has already inspected. The inspection
+    /// determines whether an instruction can be patched to give Go's runtime a faster path.
     pub inspected_call_sites: BTreeSet<u64>,
     pub breakpoints: Breakpoints,
-    /// Whether a signal was sent to the process since the scheduler last chose a thread.
+    /// Whether a signal has been sent to the process since the scheduler last chose a thread to run.
     pub has_new_signal: bool,
 }
 
 pub struct Thread {
     pub tracee: Tracee,
     pub process: Id,
-    /// The registers on entry to the thread's current system call.
+    /// The registers as they were when the thread entered its current system call.
     pub registers: Registers,
     pub state: State,
     pub pending_signals: PendingSignals,
@@ -49,10 +49,11 @@ pub struct Thread {
     pub idle_polls: u32,
     /// The number of bytes that the thread's current `write` has already transferred.
     pub bytes_written: usize,
-    /// A read-write descriptor for the named pipe that the thread is opening. It is set once another thread opens the
-    /// opposite end.
+    /// A descriptor that holds both ends of a named pipe open, so that this thread's `open` of the pipe does not block
+    /// in the kernel. It is set when another thread opens the opposite end.
     pub fifo: Option<Descriptor>,
-    /// The latest pause that preemption has imposed on the thread. It stays set after the pause has ended.
+    /// The thread's most recent pause. The supervisor pauses threads to simulate preemption. This field stays set after
+    /// the pause has ended.
     pub pause: Option<Pause>,
 }
 
@@ -72,7 +73,7 @@ impl Thread {
         }
     }
 
-    /// Returns the wait that the thread is blocked in, or `None` if the thread is ready to run.
+    /// Returns what the thread is waiting for, or `None` if the thread is ready to run.
     pub fn current_wait(&self) -> Option<&Wait> {
         match &self.state {
             State::Ready(_) => None,
@@ -86,7 +87,7 @@ impl Thread {
             if files.iter().any(|(_, events)| events.contains(PollFlags::OUT)))
     }
 
-    /// Ends the thread's wait because its event has occurred.
+    /// Marks the thread as ready to run. Call this when the event that the thread is waiting for has occurred.
     pub fn wake(&mut self) {
         if let Some(wait) = self.current_wait() {
             self.state = State::Ready(wait.on_event);
@@ -94,14 +95,14 @@ impl Thread {
     }
 }
 
-/// The cached state of a thread's pending signals. Querying the kernel is slow.
+/// What the supervisor knows about a thread's pending signals. This is cached because querying the kernel is slow.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum PendingSignals {
     /// No signal is pending.
     None,
     /// A signal may be pending, so the kernel has to be queried.
     Possible,
-    /// All pending signals are blocked, which cannot change until the thread runs.
+    /// The thread's signal mask blocks all pending signals. The mask cannot change until the thread runs.
     Blocked,
 }
 
@@ -117,26 +118,28 @@ pub enum Resume {
     Proceed,
     /// The system call returns this result.
     Return(i64),
-    /// The supervisor handles the system call again, while the thread stays stopped.
+    /// The thread stays stopped, and the supervisor's handler for the system call runs again.
     Retry,
-    /// The thread executes its system call instruction again.
+    /// The thread is rewound, so that it executes its system call instruction again.
     Restart,
-    /// The thread's sleep fails with `EINTR`. The time remaining until `end` is written to `address`.
+    /// The thread's sleep fails with `EINTR`. The sleep would have lasted until `end`, and the remaining time is
+    /// written to `address`.
     InterruptSleep { end: Duration, address: u64 },
     /// A signal interrupts the call before it is executed. The call fails or restarts, depending on the flags of the
     /// signal handler.
     Interrupt,
     /// Like `Interrupt`, but for a call that the kernel has already attempted without success.
     InterruptAfterAttempt,
-    /// The thread's `select` returns the descriptors that are ready now, and the time remaining until `end`.
+    /// The thread's `select` returns the descriptors that are ready now. Its timeout argument is set to the time
+    /// remaining until `end`.
     FinishSelect { end: Option<Duration> },
-    /// The kernel interrupts the thread's `select`, which reports the time remaining until `end`.
+    /// A signal interrupts the thread's `select`. Its timeout argument is set to the time remaining until `end`.
     InterruptSelect { end: Duration },
-    /// The kernel completes a `clone`, whose result is replaced by this virtual ID.
+    /// The kernel completes a `clone`, and the supervisor replaces the result with this virtual ID.
     FinishClone(Id),
-    /// The thread executes the original instruction under the breakpoint at this address.
+    /// The thread is at a breakpoint with this address. It executes the instruction that the breakpoint replaced.
     PassBreakpoint(u64),
-    /// The thread resumes a spin loop at the arbitrary instruction where the supervisor interrupted it.
+    /// The supervisor interrupted the thread in a spin loop, not at a system call. The thread continues from there.
     Spin,
 }
 
@@ -146,22 +149,22 @@ impl Resume {
     }
 }
 
-/// The state of a blocked thread. The wait ends with the awaited event, a timeout or a signal, and the thread can be
-/// resumed differently in each case.
+/// The state of a blocked thread. A wait can end in three ways: the event occurs, the deadline expires, or a signal
+/// arrives. Each case has its own `Resume`.
 pub struct Wait {
     pub event: Event,
     pub on_event: Resume,
     pub deadline: Option<Deadline>,
     pub on_timeout: Resume,
     /// How to resume the thread after a signal, or `None` if signals do not end the wait. With [`Resume::Proceed`], the
-    /// kernel finds the signal and interrupts or restarts the real call by its usual rules.
+    /// kernel executes the system call and sees the pending signal. It then interrupts or restarts the call as usual.
     pub on_signal: Option<Resume>,
-    /// The signals that are blocked during the wait, if the call replaces the thread's mask.
+    /// The temporary signal mask for this wait, if the system call specifies one. For example, `ppoll` can.
     pub signal_mask: Option<u64>,
 }
 
 impl Wait {
-    /// Returns a wait without a deadline, which ends when `event` occurs or a signal arrives.
+    /// Returns a wait that has no deadline. It ends when `event` occurs or a signal arrives.
     pub fn new(event: Event, on_event: Resume) -> Wait {
         Wait {
             event,
@@ -199,7 +202,7 @@ pub enum Event {
     Futex(Futex),
     /// One of the descriptors is ready.
     Files(Vec<(Descriptor, PollFlags)>),
-    /// One of the signals in this mask is pending, even if it is blocked.
+    /// One of the signals in this set is pending. Blocked signals count too.
     Signals(u64),
     /// Another thread opens the other end of a named pipe.
     FifoPeer(FifoEnd),
@@ -223,7 +226,7 @@ pub struct Futex {
     pub bitset: u32,
     /// Whether other processes may wake the waiter.
     pub is_shared: bool,
-    /// Orders the waiters in the queue. Like Linux, the supervisor wakes them in FIFO order.
+    /// The waiter's position in the futex's queue. Like Linux, the supervisor wakes waiters in FIFO order.
     pub ticket: u64,
 }
 
@@ -231,7 +234,7 @@ pub struct Futex {
 pub enum Outcome {
     /// The thread keeps running.
     Continue(Resume),
-    /// The thread is ready, but the scheduler may run another one first.
+    /// The thread is ready to run, but the scheduler may run another thread first.
     Yield(Resume),
     Wait(Wait),
     /// The thread no longer exists.

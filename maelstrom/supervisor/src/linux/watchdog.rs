@@ -4,8 +4,9 @@
 //! watchdog runs on a separate thread and periodically samples the running guest thread. To interrupt that thread, the
 //! watchdog sends it a `SIGSTOP`, which the supervisor intercepts.
 //!
-//! A *step* lasts from resuming a guest thread until its next ptrace stop. An *instant* is one call to `Guest::run`,
-//! during which virtual time does not advance.
+//! A *step* begins when the supervisor resumes a guest thread, and ends at that thread's next ptrace stop. An *instant*
+//! is all the work that the guest does at one point in virtual time. It corresponds to one call to `Guest::run`, and
+//! can have many steps.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,26 +18,29 @@ use syscalls::Sysno;
 
 use super::kernel::tracee::{Stop, Tracee};
 
-/// The CPU time limit per instant, as a multiple of the limit per step. This catches a guest that spins while making
-/// system calls. The supervisor's own CPU time counts toward the limit, because it dominates in such a loop.
+/// The CPU time limit per instant, as a multiple of the limit per step. The limit per instant catches a guest that
+/// makes system calls in an endless loop, where each step is short. The supervisor uses most of the CPU time in such a
+/// loop, so its own CPU time also counts toward this limit.
 const INSTANT_LIMIT_FACTOR: u32 = 2;
 
-/// The CPU time in one step after which [`Alarm::Computing`] is raised, if that alarm is enabled. The kernel counts CPU
-/// time in units of 10 ms, and a typical message handler takes far less than one unit.
+/// [`Alarm::Computing`], if enabled, is raised once a step has used this much CPU time. The kernel counts CPU time in
+/// ticks of 10 ms, so this is two ticks. A typical message handler takes far less than one tick.
 const COMPUTING_ALARM_THRESHOLD: Duration = Duration::from_millis(20);
 
-/// The real time for which a thread may sleep in one system call.
+/// The longest time that a guest thread may sleep in one system call, in wall-clock time.
 const MAX_BLOCKED_TIME: Duration = Duration::from_secs(5);
 
-/// The longest and shortest time between samples. The interval shrinks while a guest keeps filling
-/// its output pipe, because the guest is blocked until the next sample.
+/// The longest and shortest time between samples. After an alarm, the interval drops to the minimum, and then doubles
+/// with each sample. Short intervals speed up a guest that fills its output pipe repeatedly, because a full pipe blocks
+/// the guest until the next sample.
 const MAX_INTERVAL: Duration = Duration::from_millis(10);
 const MIN_INTERVAL: Duration = Duration::from_micros(200);
 
 /// The reason why the watchdog interrupted a thread.
 #[derive(Clone, Copy)]
 pub enum Alarm {
-    /// A `write` that bypassed the supervisor is blocked on a full pipe.
+    /// The thread is blocked in a `write` to a full pipe. This happens with writes that the supervisor does not
+    /// intercept.
     FullPipe,
     /// The thread has been running for a while, and might be spinning on a lock.
     Computing,
@@ -64,7 +68,7 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// Starts a watchdog that allows a thread `max_cpu_time` of CPU time per step.
+    /// Starts a watchdog. `max_cpu_time` is the CPU time limit per step.
     pub fn start(max_cpu_time: Duration) -> io::Result<Watchdog> {
         let state = Arc::default();
         let shared = Arc::clone(&state);
@@ -99,7 +103,7 @@ impl Watchdog {
         stop
     }
 
-    /// Returns the reason for the last `SIGSTOP`.
+    /// Returns and clears the reason for the watchdog's last `SIGSTOP`.
     pub fn take_alarm(&self) -> Option<Alarm> {
         lock(&self.state).alarm.take()
     }
@@ -123,7 +127,8 @@ fn watch(state: &Mutex<WatchState>, supervisor_proc_dir: &Path, max_cpu_time: Du
     let mut interval = MAX_INTERVAL;
     loop {
         std::thread::park_timeout(interval);
-        // While the lock is held, the supervisor cannot reap the thread and free its ID.
+        // Hold the lock until the signal is sent. The supervisor then cannot reap the guest thread in the meantime, so
+        // the thread's ID cannot be reused.
         let mut state = lock(state);
         if state.is_finished {
             return;
@@ -143,7 +148,7 @@ fn watch(state: &Mutex<WatchState>, supervisor_proc_dir: &Path, max_cpu_time: Du
 struct Sampler {
     step: u64,
     instant: u64,
-    /// The last sampled thread, and its CPU time at that sample.
+    /// The most recently sampled guest thread, and its total CPU time at that moment.
     last_sample: Option<(Tracee, Duration)>,
     /// The supervisor's CPU time when the instant was first sampled.
     supervisor_cpu_baseline: Option<Duration>,
@@ -211,6 +216,7 @@ pub fn cpu_time(process: &Path) -> Option<Duration> {
     ProcStat::read(process).map(|usage| usage.cpu_time)
 }
 
+/// The fields of a `stat` file in `/proc` that the watchdog uses.
 struct ProcStat {
     cpu_time: Duration,
     /// Whether the thread is in an interruptible sleep. Waiting for disk I/O or for a CPU does not count.
@@ -221,9 +227,11 @@ impl ProcStat {
     fn read(thread: &Path) -> Option<ProcStat> {
         let stat = fs::read(thread.join("stat")).ok()?;
         let stat = String::from_utf8_lossy(&stat);
-        // The fields follow the thread's name, which may contain spaces and parentheses.
+        // Split the text that follows the thread's name. The name is in parentheses, and may itself contain spaces and
+        // parentheses, so search for the last `)`.
         let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
         let ticks = |index: usize| fields.get(index)?.parse::<u64>().ok();
+        // The fields at indexes 11 and 12 are `utime` and `stime`: the CPU time in user mode and in kernel mode.
         let milliseconds = (ticks(11)? + ticks(12)?) * 1000;
         Some(ProcStat {
             cpu_time: Duration::from_millis(milliseconds / rustix::param::clock_ticks_per_second()),

@@ -1,7 +1,8 @@
 //! Tests that system calls behave as on Linux, but in virtual time.
 //!
-//! A *guest* is a supervised program. Most tests run a named case of `programs/calls.c`, which prints lines of the form
-//! `CALL RESULT at MILLISECONDS`. The milliseconds are virtual time since the program started.
+//! A *guest* is a program that runs under the supervisor. Most tests use the guest `programs/calls.c`, whose argument
+//! selects a test case. It prints lines of the form `CALL RESULT at MILLISECONDS`, where the time is the virtual time
+//! since the program started. Each test is skipped if this system does not allow tracing with ptrace.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +35,7 @@ fn seed_determines_thread_order() {
     if !can_trace() {
         return;
     }
-    // Two threads each write their letter, `a` or `b`, twice.
+    // One thread writes `a` twice, and another thread writes `b` twice.
     let orders = || Vec::from_iter((0..60).map(|seed| guest_output(case_command("race"), seed)));
     let first = orders();
     assert_eq!(first, orders());
@@ -51,6 +52,8 @@ fn timeouts_expire_in_virtual_time() {
     if !can_trace() {
         return;
     }
+    // The first three calls each time out after 1 s. Then the program starts a timer with a period of 1 s, and sleeps
+    // for 2.5 s. Each read of the timer returns the number of new expirations.
     let expected = [
         "select 0 at 1000",
         "poll 0 at 2000",
@@ -66,6 +69,7 @@ fn signals_interrupt_waits() {
     if !can_trace() {
         return;
     }
+    // A signal arrives 1 s into each call. An interrupted `sleep` returns the number of whole seconds that remain.
     let expected = [
         "pause -1 at 1000",
         "sleep 8 at 2000",
@@ -75,8 +79,8 @@ fn signals_interrupt_waits() {
     assert_case_prints("signals", &expected);
 }
 
-/// `waitpid` and `waitid` must accept and return the virtual (simulated) process ID that `fork` returned. The first
-/// child exits with status 7, and the second is killed by signal 15.
+/// `fork` returns a virtual (simulated) process ID. `waitpid` and `waitid` must accept that ID and also return it. The
+/// first child exits with status 7, and the second is killed by signal 15.
 #[test]
 fn children_are_awaited_by_virtual_id() {
     if !can_trace() {
@@ -93,7 +97,7 @@ fn large_pipe_and_socket_writes_complete() {
     assert_case_prints("transfers", &["received 1048576 at 0"; 2]);
 }
 
-/// The program reads the clock in a loop until 100 ms have passed, and then calls `poll` in a loop until 200 ms.
+/// The program reads the clock in a loop for 100 ms, and then calls `poll` in a loop for another 100 ms.
 #[test]
 fn busy_loops_advance_virtual_time() {
     if !can_trace() {
@@ -111,7 +115,7 @@ fn priority_inheritance_lock_is_handed_over() {
     assert_case_prints("inheritance", &["locked 0 at 1000"]);
 }
 
-/// The main thread exits, and another thread then executes `echo executed`.
+/// After the main thread exits, another thread calls `exec` to run `echo`, which prints "executed".
 #[test]
 fn exec_works_after_main_thread_exits() {
     if !can_trace() {
@@ -141,7 +145,8 @@ fn slow_pipe_reader_receives_all_data() {
     if !can_trace() {
         return;
     }
-    // The script also checks that `yes` ends when its reader exits, and that 60 virtual seconds have passed.
+    // The script also checks that `yes` ends when its reader exits, and that `sleep` advances the virtual clock by one
+    // minute. The clock starts at Unix time 1780000000.
     let script = "seq 100000 | (sleep 60; wc -l); yes | head -n 1; date +%s";
     assert_eq!(guest_output(shell(script), 1), "100000\ny\n1780000060\n");
 }

@@ -1,4 +1,5 @@
-//! Tests that small C programs print the same output in simulation as on Linux itself.
+//! Tests that small C programs print the same output in simulation as they do when they run natively on Linux. Each
+//! test is skipped if the machine does not allow ptrace.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -24,8 +25,8 @@ fn native_output(command: &mut Command) -> String {
     stdout
 }
 
-/// Asserts that each test case in `program` prints the same natively and in simulation. Without arguments, the program
-/// lists its cases.
+/// Asserts that each test case in `program` prints the same output natively and in simulation. When the program is run
+/// without arguments, it prints the names of its test cases.
 fn assert_conforms(program: &Path) {
     let cases = native_output(&mut Command::new(program));
     assert_ne!(cases, "");
@@ -68,8 +69,9 @@ fn waits_and_timers_conform() {
     assert_conforms(&PROGRAMS[2]);
 }
 
-/// Root is exempt from permission checks and resource limits, so when run as root, this test repeats the affected tests
-/// as an unprivileged user. These are the three tests above, and the two pipe tests in module `isolation`.
+/// Root is exempt from permission checks and resource limits, which affects five tests: the three tests above, and the
+/// two pipe tests in module `isolation`. If the current user is root, this test reruns those five as an unprivileged
+/// user.
 #[test]
 fn tests_pass_without_privileges() {
     if !can_trace() {
@@ -78,13 +80,13 @@ fn tests_pass_without_privileges() {
     if !rustix::process::geteuid().is_root() {
         return;
     }
-    // Copy the programs to a world-readable directory, because the other user may have no access to the
-    // build directory.
+    // Copy the test binary and the C programs to a world-readable directory, because the unprivileged user may have no
+    // access to the build directory.
     let directory = TempDir::new();
     fs::set_permissions(&directory.0, fs::Permissions::from_mode(0o755)).unwrap();
     let tests = directory.0.join("tests");
-    // Use `cp`, not `fs::copy`: a child forked by another test could inherit the open file, and exec
-    // would fail with ETXTBSY.
+    // Use `cp`, because `fs::copy` would open the copy for writing in this process. If another test forked at that
+    // moment, its child would inherit the open file, and executing the copy would fail with `ETXTBSY`.
     let mut copy = Command::new("cp");
     native_output(copy.arg(std::env::current_exe().unwrap()).arg(&tests));
     let mut copy = Command::new("cp");

@@ -1,5 +1,9 @@
-//! Tests the interface that controls a guest (a supervised program): input, clocks, termination and errors.
-//! `case_command` runs a named case of `programs/calls.c`.
+//! Tests how the supervisor controls a *guest* (a supervised program). The tests cover input, clocks, termination and
+//! errors.
+//!
+//! `case_command(name)` runs the C program `programs/calls.c`, and `name` selects what the program does. The second
+//! argument of `start_guest` is the random seed. Each test is skipped if this system does not allow tracing with
+//! ptrace.
 
 use std::io::ErrorKind;
 use std::os::unix::process::ExitStatusExt;
@@ -51,7 +55,9 @@ fn clock_offset_moves_the_wall_clock_back() {
         return;
     }
     let mut guest = start_guest(shell("date +%s; read line; date +%s"), 0);
+    // The simulated wall clock always starts at Unix time 1,780,000,000.
     assert_eq!(run_to_completion(&mut guest).unwrap(), "1780000000\n");
+    // The offset is in milliseconds.
     guest.set_clock_offset(-5000);
     guest.write_stdin(b"\n");
     assert_eq!(run_to_completion(&mut guest).unwrap(), "1779999995\n");
@@ -76,11 +82,12 @@ fn endless_output_does_not_stall_virtual_time() {
     let mut guest = start_guest(case_command("flood"), 0);
     guest.run(Duration::ZERO).unwrap();
     assert!(guest.take_stdout().len() > 1 << 20);
-    // The guest has been suspended until a later virtual time.
+    // The supervisor has suspended the guest, and will resume it at a later virtual time.
     assert!(guest.next_wake().unwrap() > Duration::ZERO);
 }
 
-/// Runs a test case in `calls.c` with one sixteenth of the default CPU time limits.
+/// Runs the case `name` of `calls.c` with all CPU time limits reduced to one sixteenth. For example, the limit on
+/// uninterrupted computation is 250 ms instead of 4 s.
 fn run_with_low_cpu_limits(name: &str) -> Result<String, Error> {
     let supervisor = Supervisor::with_max_computation(Duration::from_millis(250))?;
     run_to_completion(&mut supervisor.start(case_command(name), 0, Duration::ZERO)?)
@@ -122,7 +129,7 @@ fn refused_call_is_recorded() {
     if !can_trace() {
         return;
     }
-    // The program exits with status 3 if `io_uring_setup` fails with `ENOSYS`.
+    // The supervisor refuses `io_uring_setup` by making it fail with `ENOSYS`. The program then exits with status 3.
     let mut guest = start_guest(case_command("refused"), 0);
     run_to_completion(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().code(), Some(3));
@@ -136,6 +143,7 @@ const DETACHED_PROCESS_SCRIPT: &str =
 
 fn is_running(id: &str) -> bool {
     let stat = std::fs::read_to_string(Path::new("/proc").join(id.trim()).join("stat"));
+    // The states `Z` (zombie) and `X` (dead) mean that the process has exited.
     stat.is_ok_and(|stat| !stat.contains(") Z") && !stat.contains(") X"))
 }
 

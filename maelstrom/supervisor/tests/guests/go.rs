@@ -1,8 +1,11 @@
-//! Tests that the Go optimizations reduce the number of ptrace stops, and are invisible to the program.
+//! Tests the supervisor's optimizations for Go programs. The optimizations must reduce the number of ptrace stops
+//! without any effect that the program can observe.
 //!
-//! The guest (the supervised program) is `programs/input.go`. It prints `tick` at startup, and then echoes its input in
-//! the way that its argument selects. The main optimization makes standard input non-blocking, so that the program
-//! waits in Go's network poller. That optimization does not apply if a shell starts the program.
+//! The *guest* (the supervised program) is `programs/input.go`. It prints `tick` at startup, and then echoes its input.
+//! Its argument names a *case*, which determines how it reads the input.
+//!
+//! The main optimization makes standard input non-blocking, so that the program waits in Go's network poller instead of
+//! in a `read` call. That optimization does not apply if a shell starts the program.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,8 +18,8 @@ use crate::{can_trace, compile, is_installed, shell, start_guest};
 
 const LINE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The time limit for echoing a line. The supervisor lets Go's monitor thread sleep for up to a second longer than
-/// requested. This limit is far shorter, so a test fails if a reply has to wait for that sleep.
+/// The time limit for echoing a line. One optimization extends the sleep of the Go runtime's monitor thread by up to a
+/// second. This limit is far shorter, so the tests detect a reply that has to wait for the monitor to wake up.
 const REPLY_DEADLINE: Duration = Duration::from_millis(150);
 
 fn program() -> Option<&'static Path> {
@@ -64,7 +67,8 @@ fn stdin_poller_halves_ptrace_stops() {
     let Some(program) = program() else { return };
     let stops_with_poller = measure_stops_per_line(case_command(program, "stdin"));
     let stops_with_wrapper = measure_stops_per_line(shell(&format!("exec {program:?} stdin")));
-    // On aarch64, Go 1.19 does not find the vDSO, so each clock read causes a stop.
+    // This bound does not hold on aarch64. There, Go 1.19 does not find the vDSO, so each clock read is a system call
+    // that causes a stop.
     assert!(
         stops_with_poller < 2.0 || cfg!(target_arch = "aarch64"),
         "{stops_with_poller}"
@@ -75,8 +79,8 @@ fn stdin_poller_halves_ptrace_stops() {
     );
 }
 
-/// Each case uses descriptor 0 without `os.Stdin`, changes its mode, or starts another program. The echo must still
-/// work, which `measure_stops_per_line` asserts.
+/// Each of these cases makes the guest bypass `os.Stdin`, change the blocking mode of standard input, or start another
+/// program. `measure_stops_per_line` asserts that the guest still echoes its input.
 #[test]
 fn direct_stdin_access_sees_blocking_descriptor() {
     if !can_trace() {
@@ -97,8 +101,8 @@ fn direct_stdin_access_sees_blocking_descriptor() {
     }
 }
 
-/// One goroutine blocks its thread in the kernel for an hour. The others must still echo each line in time, which
-/// `measure_stops_per_line` asserts.
+/// One goroutine blocks its thread in the kernel for an hour. `measure_stops_per_line` asserts that the other
+/// goroutines still echo each line in time.
 #[test]
 fn blocked_thread_does_not_delay_goroutines() {
     if !can_trace() {
@@ -121,8 +125,8 @@ fn busy_goroutine_does_not_delay_input() {
         guest.write_stdin(b"line\n");
         guest.run(now).unwrap();
         let output = run_until(&mut guest, now + Duration::from_millis(3));
-        // The first line may be late, because the reader is still waiting in the poller when the line arrives, and a
-        // busy runtime rarely checks its poller.
+        // The first line may be echoed late. When it arrives, the goroutine that reads the input is still waiting in
+        // the network poller, and a busy Go runtime rarely checks the poller.
         assert!(number == 1 || output == "line\n", "{number}: {output:?}");
     }
 }

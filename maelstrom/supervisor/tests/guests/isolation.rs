@@ -1,9 +1,9 @@
-//! Tests that a guest (a supervised program) does not depend on the state of the host, and does not disturb real files
-//! or other guests.
+//! Tests that a guest (a program that runs under the supervisor) does not depend on the state of the host, and does not
+//! disturb real files or other guests.
 //!
-//! A guest's wall clock starts at 1780000000, which is in the past. `guest_output_with_mount` makes a real directory
-//! available as `/mounted`. `case_command` runs a named case of `programs/calls.c`, which prints lines of the form
-//! `NAME RESULT at MILLISECONDS`.
+//! A guest's virtual wall clock starts at Unix time 1780000000, which is earlier than the real time.
+//! `guest_output_with_mount` shows a real directory to the guest under the path `/mounted`. `case_command` runs one
+//! test case of `programs/calls.c`, which prints lines of the form `NAME RESULT at MILLISECONDS`.
 
 use std::fs;
 use std::path::Path;
@@ -76,6 +76,7 @@ fn temp_files_are_deterministic_and_redirected() {
     let [first, replay] =
         [1, 1].map(|seed| guest_output_with_mount(shell(script), &TempDir::new(), seed));
     assert_eq!(first, replay);
+    // The guest printed paths under `/tmp`. Its files were redirected, so those paths must not exist on the host.
     let still_exists = first
         .split_whitespace()
         .map(|path| Path::new(path).exists());
@@ -132,7 +133,7 @@ fn pipes_have_fixed_capacity() {
         return;
     }
     let size = 2 * rustix::param::page_size();
-    // The program prints the sizes of its three standard streams and of a new pipe.
+    // The program prints the capacities of four pipes: its three standard streams and a new pipe.
     let expected = format!("size {size} at 0\n").repeat(4);
     assert_eq!(guest_output(case_command("pipes"), 0), expected);
 }
@@ -147,7 +148,8 @@ fn pipes_are_unaffected_by_exhausted_user_quota() {
     let baseline = run_cases();
     let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap();
     let count = limit.trim().parse::<usize>().unwrap() / 16;
-    // Exhaust the quota with pipes of 16 pages each. The kernel then makes new pipes smaller.
+    // Linux limits the total size of a user's pipes. Exhaust that quota with pipes of the default size, 16 pages. The
+    // kernel then makes new pipes smaller.
     let _pipes = Vec::from_iter((0..count).map(|_| std::io::pipe().unwrap().0));
     assert!(run_cases() == baseline);
 }

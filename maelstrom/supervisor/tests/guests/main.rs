@@ -23,11 +23,12 @@ use std::time::Duration;
 
 use eddy_supervisor::{Error, Guest, Supervisor};
 
-/// Reports a skipped test to `make test`. This duplicates `eddy_bench::skip` instead of calling it, because
-/// `eddy_bench` depends on this crate and takes far longer to compile.
+/// Reports that the current test is skipped, both on stderr and in the file that `make test` uses to list skipped
+/// tests. This is a copy of `eddy_bench::skip`. Calling the original would require `eddy_bench`, which depends on this
+/// crate and takes far longer to compile.
 fn report_skip(reason: &str) {
     let report = format!("{}: {reason}\n", std::thread::current().name().unwrap());
-    // The test harness captures `eprint`, but not a direct write.
+    // Write directly to stderr, because `cargo test` would capture the output of `eprint!`.
     let _ = write!(std::io::stderr(), "skipped {report}");
     if let Some(path) = std::env::var_os("GLOMERS_SKIPS_FILE") {
         let mut file = File::options()
@@ -39,7 +40,8 @@ fn report_skip(reason: &str) {
     }
 }
 
-/// Returns whether this machine lets the supervisor trace programs. Containers often do not.
+/// Returns whether this machine lets the supervisor trace programs. Containers often forbid tracing. If the result is
+/// false, the current test is reported as skipped.
 fn can_trace() -> bool {
     if let Err(error @ Error::Unavailable(_)) = eddy_supervisor::probe() {
         report_skip(&error.to_string());
@@ -48,6 +50,7 @@ fn can_trace() -> bool {
     true
 }
 
+/// Returns whether `tool` is installed. If it is not, the current test is reported as skipped.
 fn is_installed(tool: &str) -> bool {
     let is_installed = Command::new(tool).arg("--help").output().is_ok();
     if !is_installed {
@@ -64,13 +67,14 @@ fn source_path(name: &str) -> PathBuf {
 
 /// Compiles a test program, and returns the path of the executable. The compiler must accept `-o`.
 ///
-/// On a machine without compilers, `EDDY_GUESTS` names a directory of prebuilt programs, such as `calls-c`.
+/// On a machine without compilers, set `EDDY_GUESTS` to a directory of prebuilt programs. Their names have a hyphen in
+/// place of the dot. For example, `calls.c` becomes `calls-c`.
 fn compile(compiler: &[&str], name: &str) -> PathBuf {
     let file_name = name.replace('.', "-");
     if let Some(directory) = std::env::var_os("EDDY_GUESTS") {
         return Path::new(&directory).join(file_name);
     }
-    // Another run of these tests may be executing the program, so it is replaced atomically.
+    // A concurrent test run may be executing the old program, so compile to a temporary file and rename it atomically.
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file_name);
     let temporary_path = program.with_extension(std::process::id().to_string());
     let output = Command::new(compiler[0])
@@ -91,7 +95,7 @@ impl TempDir {
     fn new() -> TempDir {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
-        // The path of a Unix socket has to be short, so this is not in the build directory.
+        // The path of a Unix socket must be short, so use `/tmp` instead of the build directory.
         let path = PathBuf::from(format!("/tmp/guests-{}-{number}", std::process::id()));
         std::fs::create_dir(&path).unwrap();
         TempDir(path.canonicalize().unwrap())
@@ -104,6 +108,7 @@ impl Drop for TempDir {
     }
 }
 
+/// Returns the path of the executable for `calls.c`, which is compiled on first use.
 fn calls_program() -> &'static Path {
     static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile(&["cc", "-pthread"], "calls.c"));
     &PROGRAM
@@ -133,7 +138,7 @@ fn start_guest(command: Command, seed: u64) -> Guest {
         .unwrap()
 }
 
-/// Runs a guest until it exits or waits only for input, and returns its standard output.
+/// Runs a guest until it exits, or until it has nothing to do but wait for input. Returns its standard output.
 fn run_to_completion(guest: &mut Guest) -> Result<String, Error> {
     while let Some(now) = guest.next_wake() {
         guest.run(now)?;

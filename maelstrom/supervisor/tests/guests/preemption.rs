@@ -1,8 +1,10 @@
-//! Tests that preemption exposes races between handlers, and does not disturb correct programs.
+//! Tests *preemption*, in which the supervisor pauses a program's threads in the middle of their work. The supervisor
+//! runs the program (its *guest*) in virtual time. Preemption must expose races between request handlers, and must not
+//! break correct programs.
 //!
-//! Each program `programs/races.*` handles every input line in a new thread or goroutine, and replies with the next
-//! value of a shared counter. The replies are correct if each number appears exactly once. Preemption pauses threads in
-//! the middle of their work, so that the handlers overlap.
+//! The test programs are `races.go`, `races.c` and `races.rs` in `programs/`. Each treats an input line as a request,
+//! handles it in a new thread or goroutine, and replies with the next value of a shared counter. The replies are
+//! correct if each number appears exactly once.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -16,11 +18,12 @@ const REQUEST_COUNT: u32 = 100;
 /// The interval between requests. Without preemption, each request is answered long before the next one arrives.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(4);
 
-/// The time that the program gets to start up, and also to answer the last request.
+/// How long the test waits before the first request, so that the program can start. The test waits equally long at the
+/// end, so that the program can answer the last request.
 const REPLY_DEADLINE: Duration = Duration::from_millis(40);
 
-/// The maximum number of seeds to try. The search ends at the first seed that shows the race, which is usually one of
-/// the first few.
+/// The maximum number of seeds to try. A test stops at the first seed that triggers the race. That usually takes only a
+/// few seeds.
 const MAX_SEEDS: u64 = 100;
 
 /// The path of one of the `races` programs, and the name of a test case in that program.
@@ -64,8 +67,9 @@ impl Case<'_> {
         );
     }
 
-    /// Tries seeds until the replies show that handlers overlapped, and asserts that the replies are correct for each
-    /// seed. Returns the last seed and its replies.
+    /// Runs the test case with one seed after another, until `shows_overlap` finds evidence in the replies that two
+    /// handlers ran concurrently. Asserts that the replies are correct in every run. Returns the last seed and its
+    /// replies.
     fn assert_correct_with_overlap(&self, shows_overlap: fn(&str) -> bool) -> (u64, String) {
         (1..=MAX_SEEDS)
             .map(|seed| (seed, self.collect_replies(seed, true)))

@@ -1,5 +1,9 @@
-//! Tests that programs in several languages print the same output for the same seed, and different output for a
+//! Tests that the supervisor makes programs in several languages deterministic. A program that runs under the
+//! supervisor is called a *guest*. A guest must print the same output for the same seed, and different output for a
 //! different seed.
+//!
+//! The supervisor traces its guests, which many containers do not allow. Each test is skipped if tracing is not allowed
+//! (`can_trace`), or if the test's language is not installed.
 
 use std::process::Command;
 
@@ -48,7 +52,8 @@ fn python_is_deterministic() {
     if !can_trace() {
         return;
     }
-    // Pass -B so that the first run writes no bytecode cache, which would change the second run.
+    // `-B` stops Python from writing a bytecode cache. Otherwise the second run would find the first run's cache and
+    // behave differently.
     assert_seed_determines_script_output(
         "python3",
         &["-B", source_path("threads.py").to_str().unwrap()],

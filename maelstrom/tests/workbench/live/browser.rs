@@ -1,4 +1,4 @@
-//! Drives a browser over a pipe with the Chrome DevTools Protocol.
+//! Drives a browser by sending it Chrome DevTools Protocol commands over a pipe.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
@@ -20,7 +20,8 @@ pub struct Browser {
     child: Child,
     to_browser: File,
     responses: Receiver<Json>,
-    /// The ID of the DevTools session that is attached to the page. If it is empty, calls go to the browser itself.
+    /// The ID of the DevTools session that is attached to the page. While the ID is empty, DevTools calls address the
+    /// browser as a whole instead of the page.
     session: String,
     next_id: u64,
     errors: Vec<String>,
@@ -105,7 +106,7 @@ impl Browser {
         );
     }
 
-    /// Opens an additional tab. Commands still go to the original page.
+    /// Opens an additional tab. The other methods keep acting on the original page.
     pub fn open_tab(&mut self, address: &str) {
         let session = std::mem::take(&mut self.session);
         self.call("Target.createTarget", json!({ "url": address }));
@@ -140,15 +141,16 @@ impl Browser {
         self.evaluate(&format!("{element}.click()"));
     }
 
-    /// Returns the JavaScript errors that were thrown since the previous call of this method.
+    /// Returns the JavaScript errors that the page has thrown since the last `take_errors`.
     pub fn take_errors(&mut self) -> Vec<String> {
-        // Errors are collected only during a call, so make a call that has no other effect.
+        // Errors are collected only inside `Browser::call`, so evaluate a trivial script to collect the pending errors.
         self.evaluate("0");
         std::mem::take(&mut self.errors)
     }
 }
 
-/// Starts the browser with the two pipes as file descriptors 3 and 4.
+/// Starts the browser. It reads commands from file descriptor 3 (`to_browser`), and writes responses to file descriptor
+/// 4 (`from_browser`).
 fn spawn_browser(
     program: &PathBuf,
     profile: &TempDir,

@@ -12,13 +12,14 @@ use serde_json::Value as Json;
 
 use super::super::processes::Eddy;
 
-/// The timeout for every wait. It is generous because a busy machine is slow.
+/// The timeout for all blocking calls in these tests. It is generous because the machine may be busy.
 pub const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A running cluster. Dropping it kills the `eddy live` process.
 pub struct Cluster {
     child: Child,
-    /// The URL that Eddy printed, without the trailing slash. It has the form `http://HOST/TOKEN`.
+    /// The URL that Eddy printed, without the trailing slash. It has the form `http://HOST/TOKEN`, where `TOKEN` is a
+    /// secret that grants access to the cluster.
     pub base_url: String,
     /// The lines that Eddy prints to stdout and stderr.
     lines: Receiver<String>,
@@ -56,7 +57,7 @@ impl Cluster {
         cluster
     }
 
-    /// Posts JSON to a path, and returns the status code and the response body.
+    /// Sends `body` in a POST request to `path`. Returns the status code and the response body.
     pub fn post(&self, path: &str, body: &Json) -> (u16, Json) {
         let (status, text) = http_request(&self.base_url, "POST", path, &body.to_string(), "");
         let response = serde_json::from_str(&text);
@@ -66,7 +67,8 @@ impl Cluster {
         )
     }
 
-    /// Polls the cluster's state until `condition` is true, and returns the final state.
+    /// Polls the cluster's state until `condition` accepts it, and returns that state. `description` names the
+    /// condition in the panic message after a timeout.
     pub fn wait_until(&self, description: &str, condition: impl Fn(&Json) -> bool) -> Json {
         retry_until_ok(description, || {
             let (_, text) = http_request(&self.base_url, "GET", "state", "", "");
@@ -79,7 +81,7 @@ impl Cluster {
         })
     }
 
-    /// Retries a request to a node until the reply has the given type.
+    /// Sends `request` to `node` repeatedly, until the reply's type is `reply_type`.
     pub fn retry_until_reply(&self, node: &str, request: &Json, reply_type: &str) {
         retry_until_ok(&format!("{node} answers {request}"), || {
             let (_, reply) = self.post(&format!("nodes/{node}"), request);
@@ -92,7 +94,7 @@ impl Cluster {
     }
 
     pub fn interrupt(&self) {
-        // This fails only if the process has already exited.
+        // Ignore the result, because sending the signal fails only if the process has already exited.
         let _ = kill_process(Pid::from_child(&self.child), Signal::INT);
     }
 
@@ -109,7 +111,7 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // The nodes exit when Eddy does.
+        // Killing Eddy is enough, because the nodes exit when Eddy exits.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -145,7 +147,7 @@ pub fn http_request(
     let mut connection = TcpStream::connect(host).expect("the cluster listens");
     connection
         .set_read_timeout(Some(TIMEOUT))
-        .expect("a limit can be set");
+        .expect("a read timeout can be set");
     let length = body.len();
     write!(
         connection,
@@ -156,7 +158,7 @@ pub fn http_request(
     connection
         .read_to_string(&mut response)
         .unwrap_or_else(|error| panic!("{method} {path}: {error} after {response}"));
-    let (head, body) = response.split_once("\r\n\r\n").expect("a head");
+    let (head, body) = response.split_once("\r\n\r\n").expect("headers");
     let status = head
         .split(' ')
         .nth(1)

@@ -1,4 +1,5 @@
-//! Tests the report pages in a real browser, if one is on the `PATH` or set in `EDDY_BROWSER`.
+//! Tests the report pages in a real browser. The browser must be on the `PATH`, or be named by the environment variable
+//! `EDDY_BROWSER`. Otherwise the tests are skipped.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -14,8 +15,8 @@ const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "c
 /// The timeout for loading a page. It is generous to allow for a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A directory with one run that an older version of Eddy stored (commit a77f602). In that run, the nodes `n0`, `n1`
-/// and `n2` have a line topology, and partitions cause lost values.
+/// A directory that holds one run from an older version of Eddy (commit a77f602). In that run, the nodes `n0`, `n1` and
+/// `n2` are connected in a line, and values are lost because of partitions.
 const STORED_RUN: &str = "tests/stored/broadcast";
 
 pub(crate) fn find_browser() -> Option<PathBuf> {
@@ -66,6 +67,7 @@ fn file_url(directory: &Path, page: &str) -> String {
     format!("file://{}/{page}", directory.display())
 }
 
+/// The nodes' messages contain *hostile* text, which would break a page that failed to escape it.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn pages_render_hostile_node_text_without_errors() {
@@ -112,6 +114,7 @@ fn player_shows_the_anomaly_in_a_run_from_an_older_version() {
         .arg("--report")
         .arg(directory.path());
     let output = limited::run_with_timeout(&mut command, TIMEOUT);
+    // Exit code 1 means that the run is invalid.
     assert_eq!(output.status.code(), Some(1), "{}", output.stderr);
 
     let player = dump_dom(&browser, &file_url(directory.path(), "messages.html"));
@@ -122,7 +125,8 @@ fn player_shows_the_anomaly_in_a_run_from_an_older_version() {
             "{node} is missing"
         );
     }
-    // The diagram labels the two conflicting reads next to the clients that performed them.
+    // The anomaly consists of one read that shows a value and another read that lacks it. The player labels each read
+    // next to its client.
     for label in [": read shows ", ": read without "] {
         assert!(player.contains(label), "{label}");
     }
@@ -135,6 +139,7 @@ fn player_shows_the_anomaly_in_a_run_from_an_older_version() {
         let document = dump_dom(&browser, &file_url(directory.path(), page));
         for link in links::extract(&document) {
             let file = link.split('#').next().unwrap_or_default();
+            // These targets need no file: the same page, an empty data URL, and the list of runs in `eddy serve`.
             let target_exists =
                 matches!(file, "" | "data:," | "../../") || directory.path().join(file).exists();
             assert!(target_exists, "{page} links to {link}");

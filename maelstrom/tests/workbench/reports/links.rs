@@ -1,4 +1,4 @@
-//! Helpers that check a page for broken links.
+//! Helpers that check the HTML pages of a run's report for broken links.
 
 use std::collections::BTreeSet;
 
@@ -11,11 +11,12 @@ pub fn extract(page: &str) -> BTreeSet<String> {
     urls.map(|(url, _)| url.to_owned()).collect()
 }
 
-/// Returns the invocation indexes of the operations in the timeline.
+/// Returns the operations that `timeline.html` shows. Each operation is identified by the history index of its
+/// invocation.
 pub fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
     let data = reports.embedded_json("timeline.html");
     let mut index = 0;
-    // The page stores each index as the difference from the previous index.
+    // The page stores each index as a delta from the previous index.
     let deltas = data["ops"]["i"].as_array().expect("a column").iter();
     deltas
         .map(|delta| {
@@ -28,14 +29,15 @@ pub fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
 /// Panics if the target of the link `url` does not exist. `operations` is the result of `operation_indexes`.
 pub fn assert_target_exists(reports: &Reports, operations: &BTreeSet<u64>, url: &str) {
     let (file, fragment) = url.split_once('#').unwrap_or((url, ""));
-    // Skip the targets that are not report files: the empty icon (`data:,`), the list of runs (`../../`), which is
-    // outside the run's directory, and the result files, which Eddy writes after the reports.
+    // Skip three kinds of targets. `data:,` is the page's empty icon. `../../` is the list of runs, which is outside
+    // the run's directory. The result files do not exist yet, because Eddy writes them after the reports.
     if matches!(file, "data:," | "../../" | "results.edn" | "results.json") {
         return;
     }
     assert!(reports.directory().join(file).exists(), "{url}");
     match file {
         "timeline.html" if !fragment.is_empty() => {
+            // The fragment has the form `i<index>`, such as `i42`.
             let index = fragment.trim_start_matches('i').parse();
             assert!(operations.contains(&index.expect("an index")), "{url}");
         }

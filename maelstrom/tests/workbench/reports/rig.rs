@@ -1,5 +1,5 @@
-//! Fixtures for the report tests. They simulate a run and write its reports. The nodes in the run send hostile text,
-//! which would break a page unless it is escaped.
+//! Fixtures that simulate a run and write its report files. The simulated nodes send *hostile text*: special characters
+//! and markup that would break an HTML or SVG report if the report did not escape them.
 
 use std::cell::Cell;
 use std::fs;
@@ -74,6 +74,7 @@ impl Reports {
         Reports::write(run.history(), Some(run), &workload::Broadcast)
     }
 
+    /// Checks `history` and writes its report files. If `run` is given, the reports also show the run's messages.
     pub fn write(history: &History, run: Option<&Run>, workload: &dyn Workload) -> Reports {
         let directory = tempfile::tempdir().unwrap();
         let mut results = check::check(history, workload, &Settings::of_history(workload), None);
@@ -103,7 +104,7 @@ impl Reports {
         self.directory.path()
     }
 
-    /// Returns the JSON data embedded in a page.
+    /// Returns the JSON data that is embedded in the HTML file called `name`.
     pub fn embedded_json(&self, name: &str) -> serde_json::Value {
         let text = decode_embedded_data(&self.read(name), "data");
         serde_json::from_str(&text).unwrap_or_else(|error| panic!("{name}: {error}"))
@@ -131,7 +132,8 @@ pub fn parse_svg(svg: &str) -> Document<'_> {
     Document::parse(svg).unwrap_or_else(|error| panic!("{error}:\n{svg:.2000}"))
 }
 
-/// Decodes and decompresses the data in the script element with the given ID.
+/// Returns the text that `page` embeds in the `<script>` element with the given ID. The element holds gzipped data in
+/// Base64.
 pub fn decode_embedded_data(page: &str, id: &str) -> String {
     let opening_tag = format!("<script id=\"{id}\" type=\"application/octet-stream\">");
     let (_, rest) = page

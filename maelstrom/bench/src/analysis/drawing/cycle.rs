@@ -1,12 +1,19 @@
-//! Draws a dependency cycle of transactions. Each arrow orders one transaction before the next, and the last arrow
-//! closes the cycle.
+//! Draws a dependency cycle of transactions. Each transaction is a box, called a *card*, with one row for each of its
+//! reads and writes (its `parts`). An arrow from one card to the next means that the first transaction must precede the
+//! second. The last arrow closes the cycle.
+//!
+//! The picture accompanies the explanation of an anomaly. That explanation is a list of numbered *events*. Each arrow
+//! is one event, and has the same index as the transaction at which it starts. The shapes of an event are grouped, so
+//! that the web page can highlight them together. A `Tone` selects their color.
+//!
+//! Strings such as `"small start"` are lists of CSS classes.
 
 use crate::explanation::{Tone, Transaction};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, text_width, wrap};
 
-/// The height of a card's header, in pixels. A card is the box that shows one transaction.
+/// The height of a card's header, in pixels.
 const HEADER_HEIGHT: f64 = 46.0;
 
 /// Draws a dependency cycle as SVG.
@@ -28,12 +35,13 @@ pub(super) fn draw(transactions: &[Transaction], title: &str, layout: Layout) ->
     })
 }
 
-/// The bounding box of a transaction.
+/// The bounding box of a transaction's card.
 struct Card {
     top_left: Point,
     bottom_right: Point,
 }
 
+/// The positions of the cards. They form a row if `layout` is wide, and a column if it is narrow.
 struct CycleLayout<'a> {
     transactions: &'a [Transaction],
     layout: Layout,
@@ -91,6 +99,7 @@ impl<'a> CycleLayout<'a> {
             .fold(0.0, f64::max)
     }
 
+    /// Returns the width and the height of the picture.
     fn size(&self) -> (f64, f64) {
         let right_edge = self.cards.last().map_or(0.0, |card| card.bottom_right.x);
         self.layout.pick(
@@ -116,6 +125,7 @@ impl<'a> CycleLayout<'a> {
         for (row_index, part) in transaction.parts.iter().enumerate() {
             let y = card.top_left.y + HEADER_HEIGHT + self.row_height * (row_index as f64 + 0.5);
             let [left, right] = [card.top_left.x + 7.0, card.bottom_right.x - 7.0];
+            // This read or write may be the evidence for some arrows. Highlight its row along with each of them.
             for &event in &part.events {
                 pen.event_group(event, Tone::Established, |pen| {
                     let half_size = self.row_height / 2.0 - 3.0;
@@ -128,6 +138,7 @@ impl<'a> CycleLayout<'a> {
                 "start"
             };
             pen.text(class, (left + 9.0, y), &part.text);
+            // If the read missed a value that it should have seen, show that value in a badge.
             if let (Some(missed_value), Some(&event)) = (&part.unseen, part.events.first()) {
                 let half_size = text_width(missed_value, pen.font_size) / 2.0 + 9.0;
                 let badge_x = left + 9.0 + text_width(&part.text, pen.font_size) + half_size + 10.0;
@@ -139,9 +150,9 @@ impl<'a> CycleLayout<'a> {
         }
     }
 
-    /// Returns the y coordinate at which an arrow attaches to a transaction. Each arrow is one event of the
-    /// explanation, and `event` is the index of the transaction at which the arrow starts. The arrow attaches to the
-    /// row of the read or write that proves the dependency, or to the header if there is no such row.
+    /// Returns the y coordinate at which the arrow with index `event` attaches to a transaction's card. The arrow
+    /// attaches to the row of the read or write that proves the dependency. If the card has no such row, the arrow
+    /// attaches to the header.
     fn arrow_y(&self, transaction: usize, event: usize) -> f64 {
         let top = self.cards[transaction].top_left.y;
         let mut parts = self.transactions[transaction].parts.iter();
@@ -151,7 +162,8 @@ impl<'a> CycleLayout<'a> {
         })
     }
 
-    /// Draws the arrow from a transaction to the next one, labeled with the reason for that order.
+    /// Draws the arrow from a transaction to the next one. The arrow's label says why the first must precede the
+    /// second.
     fn draw_arrow(&self, pen: &mut Pen<'_>, index: usize) {
         let next = (index + 1) % self.cards.len();
         let [source, target] = [index, next].map(|index| &self.cards[index]);

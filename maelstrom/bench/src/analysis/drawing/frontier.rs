@@ -1,10 +1,11 @@
-//! Plots latency against messages per operation. Programs appear as points, and a challenge's limits as boxes.
+//! Plots latency against messages per operation, to show the trade-off between the two. Each program appears as a
+//! point. The limits that a challenge sets on both metrics appear as a box.
 
 use crate::svg::{Svg, px};
 use crate::text::rounded;
 
-/// The style sheet. It gives the chart an opaque background, so the chart is legible even if the page and the browser
-/// disagree about the theme.
+/// The style sheet. The chart follows the browser's light or dark theme, which may differ from the theme of the
+/// surrounding page. An opaque background keeps the chart legible in that case.
 const STYLE: &str = "\
 svg{--paper:#fff;--ink:#1f2328;--quiet:#59636e;--grid:#e4e8ec;--limit:#1a7f37;--step:#0969da;--solution:#8250df;--own:#bc4c00}
 @media (prefers-color-scheme:dark){svg{--paper:#0d1117;--ink:#f0f6fc;--quiet:#9198a1;--grid:#262c36;--limit:#3fb950;--step:#58a6ff;--solution:#d2a8ff;--own:#ffa657}}
@@ -23,40 +24,44 @@ const HEIGHT: f64 = 480.0;
 const TOP: f64 = 92.0;
 const BOTTOM: f64 = 404.0;
 
-/// The space for axis labels to the left of a panel, and the margin of the chart, in pixels.
+/// The width of the axis labels to the left of a panel, in pixels.
 const AXIS_WIDTH: f64 = 44.0;
+
+/// The margin around the chart, in pixels.
 const MARGIN: f64 = 16.0;
 
-/// Generous estimates of the character width and the line height in pixels, since the reader's font is unknown.
+/// The character width and the line height, in pixels. These are generous estimates, since the reader's font is
+/// unknown.
 const CHAR_WIDTH: f64 = 7.0;
 const LINE_HEIGHT: f64 = 13.0;
 
-/// The candidate distances between a point and its label in pixels, in order of preference. At every distance except
-/// the first, a line connects the label to its point.
+/// The allowed distances between a point and its label in pixels, best first. A label at one of the longer distances is
+/// connected to its point by a leader line.
 const LABEL_DISTANCES: [f64; 4] = [8.0, 20.0, 34.0, 50.0];
 
-/// A chart with one panel for each kind of latency.
+/// A chart of the best trade-offs (the *frontier*) between latency and messages per operation. It has one panel for
+/// each latency statistic, such as the median or the maximum.
 pub struct Frontier {
     /// The title.
     pub title: String,
-    /// How the points were measured.
+    /// The subtitle, which says how the points were measured.
     pub subtitle: String,
     /// The heading of each panel, such as `median latency (ms)`.
     pub panels: Vec<String>,
-    /// The programs.
+    /// One point per program.
     pub points: Vec<Point>,
     /// The limits of the challenges, which are drawn as boxes.
     pub limits: Vec<Limit>,
 }
 
-/// The origin of a program, which determines the shape and color of its marker.
+/// Where a program comes from. This determines the shape and color of the program's marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// The user's program.
     Own,
-    /// Our final solution.
+    /// This project's final solution to the challenge.
     Solution,
-    /// An intermediate solution from one of the steps of our lesson.
+    /// An intermediate solution from this project's lesson on the challenge.
     Step,
     /// A solution that someone else has published.
     Published,
@@ -77,7 +82,7 @@ pub struct Span {
 pub struct Point {
     /// The label.
     pub name: String,
-    /// The origin of the program.
+    /// Where the program comes from.
     pub kind: Kind,
     /// Whether the program passes the checker. If not, its marker is hollow.
     pub is_correct: bool,
@@ -136,6 +141,7 @@ impl Frontier {
         let label = format!("{}. {}", self.title, self.subtitle);
         let attributes = [("role", "img".to_owned()), ("aria-label", label)];
         let mut svg = Svg::new(WIDTH, HEIGHT, &attributes, STYLE);
+        // Draw the background. `empty` closes an SVG element that has no children.
         svg.rect("paper", (0.0, 0.0), (WIDTH, HEIGHT)).empty();
         svg.text("title", (MARGIN, 28.0), &self.title);
         svg.text("subtitle", (MARGIN, 48.0), &self.subtitle);
@@ -250,7 +256,8 @@ impl Frontier {
     }
 }
 
-/// Draws a diamond, a square or a circle, so that kinds differ by more than their color.
+/// Draws a point's marker: a diamond, a square or a circle. The shapes help to tell the kinds of program apart without
+/// relying on color.
 fn draw_marker(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
     let wrong_class = if is_correct { "" } else { " wrong" };
     let shape = match kind {
@@ -274,7 +281,8 @@ struct Axis {
 }
 
 impl Axis {
-    /// Creates an axis that covers `values` with some padding, and extends between the two pixel positions.
+    /// Creates an axis that covers `values` with some padding. The low end of the axis is at pixel `start_px`, and the
+    /// high end at `end_px`.
     fn covering(values: impl Iterator<Item = f64>, start_px: f64, end_px: f64) -> Axis {
         let (min, max) = values.fold((f64::INFINITY, 0.0f64), |(min, max), value| {
             (min.min(value), max.max(value))
@@ -294,6 +302,7 @@ impl Axis {
         }
     }
 
+    /// Returns the pixel position of a value.
     fn position(&self, value: f64) -> f64 {
         let scaled = |value: f64| {
             if self.is_logarithmic {
@@ -344,8 +353,8 @@ impl Rect {
         }
     }
 
-    /// Returns the bounding box of a text that extends from `(x, y)` in the direction `(dx, dy)`. Each component of the
-    /// direction is -1, 0 or 1.
+    /// Returns the bounding box of `text` if it is anchored at `(x, y)` and extends in the direction `(dx, dy)`. Both
+    /// `dx` and `dy` are -1, 0 or 1, where 0 centers the text on the anchor.
     fn text_bounds(text: &str, (x, y): (f64, f64), (dx, dy): (f64, f64)) -> Rect {
         let width = CHAR_WIDTH * text.chars().count() as f64;
         let left = x + (dx - 1.0) * width / 2.0;
@@ -367,12 +376,13 @@ impl Rect {
 
 /// Places labels so that they overlap neither markers nor other labels.
 struct LabelPlacer {
+    /// The rectangle that labels should stay within.
     frame: Rect,
     occupied_areas: Vec<Rect>,
 }
 
 impl LabelPlacer {
-    /// The directions in which a label is tried: right, left, above, below, then the diagonals.
+    /// The allowed directions from a point to its label, best first: right, left, above, below, then the diagonals.
     const DIRECTIONS: [(f64, f64); 8] = [
         (1.0, 0.0),
         (-1.0, 0.0),
@@ -392,6 +402,7 @@ impl LabelPlacer {
             |distance, direction| Rect::text_bounds(text, anchor(distance, direction), direction);
         let hidden_pixels = |&(distance, direction): &(f64, (f64, f64))| {
             let area = area(distance, direction);
+            // A rectangle's overlap with itself is its full size.
             let pixels_outside_frame = area.overlap(area) - area.overlap(self.frame);
             let overlapping_pixels: f64 = self
                 .occupied_areas

@@ -1,4 +1,4 @@
-//! Draws one key of a Kafka-style log as a grid, with a row for each operation and a column for each offset.
+//! Draws a grid that shows one key of a Kafka-style log. Each row is an operation, and each column is an offset.
 
 use crate::explanation::{Grid, Tone};
 
@@ -9,8 +9,8 @@ use super::pen::{self, Pen, Point, text_width, wrap};
 pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let is_wide = layout == Layout::Wide;
     let name_widths = grid.rows.iter().map(|row| text_width(&row.name, 17.0));
-    // The x coordinate at which the cells start. The wide layout needs room for the operations' names to the left of
-    // the cells. The narrow layout puts the names above the cells.
+    // `cells_x` is the x coordinate of the cells' left edge. The wide layout puts each row's name to the left of the
+    // cells, and the narrow layout puts it above them. `layout.pick(wide, narrow)` selects the value for this layout.
     let left = layout.pick(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
     let cells = grid.rows.iter().flat_map(|row| &row.cells);
     let texts = cells.map(|cell| &cell.text);
@@ -54,6 +54,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
                             center.y + sign * 17.0,
                         )
                     });
+                    // A cell's tone is its role in the explanation of an anomaly. The tone determines the CSS class.
                     let class = match (cell.text.is_empty(), cell.tone) {
                         (true, _) => "cell",
                         (false, Tone::Established) => "cell cell-holds",
@@ -62,6 +63,8 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
                         (false, _) => "cell cell-plain",
                     };
                     pen.rect(class, from, to, 5.0);
+                    // Append `-text` to each class name. For example, `cell cell-wrong` becomes
+                    // `cell-text cell-wrong-text`.
                     let class = format!("{}-text", class.replace(' ', "-text "));
                     pen.text(&class, center, &cell.text);
                 }

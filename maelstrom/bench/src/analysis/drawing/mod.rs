@@ -1,7 +1,8 @@
 //! Draws the explanation of an anomaly as SVG.
 //!
-//! The pictures are styled by `explanation.css` in the page that embeds them. Each shape has a CSS class for its
-//! meaning, and a `data-event` attribute that identifies which of the explanation's events the shape shows.
+//! The page that embeds a picture must also include the stylesheet `explanation.css`. Each shape has a CSS class that
+//! says what the shape represents. An explanation contains a list of events, and a shape's `data-event` attribute
+//! identifies the event that the shape shows.
 
 mod cycle;
 pub mod frontier;
@@ -23,7 +24,7 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// Returns `wide` or `narrow`, depending on the layout.
+    /// Returns the argument that corresponds to this layout.
     fn pick<T>(self, wide: T, narrow: T) -> T {
         match self {
             Layout::Wide => wide,
@@ -32,7 +33,7 @@ impl Layout {
     }
 }
 
-/// Draws the picture of an explanation.
+/// Draws the picture that illustrates an explanation, and returns the SVG markup.
 pub fn draw(explanation: &Explanation, layout: Layout) -> String {
     let headline = explanation.headline();
     match &explanation.picture {

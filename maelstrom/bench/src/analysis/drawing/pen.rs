@@ -1,4 +1,4 @@
-//! Drawing primitives for the pictures of explanations: text, labels and highlighting.
+//! Drawing primitives (text, labels and highlighting) for the diagrams that explain an anomaly.
 
 use crate::explanation::Tone;
 
@@ -17,7 +17,7 @@ impl Point {
         Point { x, y }
     }
 
-    /// Returns the point at the given `fraction` of the way to `other`.
+    /// Returns the point that lies `fraction` of the way from `self` to `other`.
     pub fn interpolate(self, other: Point, fraction: f64) -> Point {
         Point {
             x: self.x + (other.x - self.x) * fraction,
@@ -39,7 +39,7 @@ pub(super) struct Pen<'a> {
     pub font_size: f64,
 }
 
-/// Estimates the width of `text` in pixels. The exact width depends on the reader's system font.
+/// Estimates the width of `text` in pixels. The exact width depends on the font that the browser uses.
 pub(super) fn text_width(text: &str, font_size: f64) -> f64 {
     let char_width = |c: char| match c {
         'i' | 'j' | 'l' | '.' | ',' | ':' | '\'' | '|' | ' ' => 0.36,
@@ -51,7 +51,7 @@ pub(super) fn text_width(text: &str, font_size: f64) -> f64 {
     text.chars().map(char_width).sum::<f64>() * font_size
 }
 
-/// Breaks `text` at spaces into lines of at most `width_max` pixels.
+/// Wraps `text` into lines that are at most `width_max` pixels wide. Lines break only at spaces.
 pub(super) fn wrap(text: &str, font_size: f64, width_max: f64) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {
@@ -96,7 +96,8 @@ pub(super) fn draw(
 }
 
 impl Pen<'_> {
-    /// Draws the shapes for one of the explanation's events as a group, so that the page can highlight them together.
+    /// Draws the shapes of one event as an SVG group, so that the web page can highlight them together. `event` is the
+    /// event's index in the explanation of the anomaly, and `tone` selects the color and style.
     pub fn event_group(
         &mut self,
         event: usize,
@@ -109,7 +110,8 @@ impl Pen<'_> {
         group.close_with_children(|svg| draw_shapes(&mut Pen { svg, font_size }));
     }
 
-    /// Draws text centered on `position`. With the CSS class `start` or `end`, the text starts or ends there instead.
+    /// Draws text centered on `position`. If `class` includes the CSS class `start` or `end`, the text instead starts
+    /// or ends at `position`.
     pub fn text(&mut self, class: &str, position: impl Into<Point>, text: &str) {
         let position = position.into();
         self.svg.text(
@@ -148,7 +150,7 @@ impl Pen<'_> {
         }
     }
 
-    /// Draws a small label for a message's payload or for a missing value.
+    /// Draws a small label that shows a message's payload or a missing value.
     pub fn badge(&mut self, center: Point, label: &str) {
         self.pill("token", center, &[label.to_owned()]);
     }
@@ -160,7 +162,7 @@ impl Pen<'_> {
         (width, lines.len() as f64 * (self.font_size + 3.0) + 10.0)
     }
 
-    /// Draws a polyline through `points` that ends in an arrowhead.
+    /// Draws a polyline through `points`, with an arrowhead at the last point.
     pub fn arrow_path(&mut self, points: &[(f64, f64)]) {
         for pair in points.windows(2) {
             if pair[1] == points[points.len() - 1] {

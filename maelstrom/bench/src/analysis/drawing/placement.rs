@@ -1,8 +1,11 @@
-//! Computes the layout of a timeline, which has one lane per node and one column per point in time. A mark is a shape
-//! on the timeline, such as an operation or a message.
+//! Computes the positions of the marks on a timeline. A mark is a shape that represents, for example, an operation or a
+//! message. A timeline has one lane per node and one column per point in time.
 //!
-//! Columns are in time order, but their spacing grows only with the logarithm of the time between them. This lets gaps
-//! of 0.3 ms and 17 s fit in one picture.
+//! Columns are in time order, but the distance between two columns grows only with the logarithm of the elapsed time.
+//! This lets gaps of 0.3 ms and 17 s fit in one picture.
+//!
+//! There are two layouts. Time runs to the right in the wide layout, and downward in the narrow layout.
+//! `layout.pick(wide, narrow)` selects the value for the layout in use. All positions and lengths are in pixels.
 
 use std::time::Duration;
 
@@ -22,11 +25,11 @@ pub(super) const MIN_MESSAGE_LENGTH: f64 = 62.0;
 pub(super) struct PlacedMark<'a> {
     pub mark: &'a Mark,
     pub start_column: usize,
-    /// `None` if the mark has no end time, such as a message that never arrived.
+    /// `None` if the mark has no end time. For example, a lost message has no end time.
     pub end_column: Option<usize>,
 }
 
-/// The layout of a timeline.
+/// A timeline with the positions of its lanes, columns and marks.
 pub(super) struct Placement<'a> {
     pub timeline: &'a Timeline,
     pub layout: Layout,
@@ -58,6 +61,7 @@ impl<'a> Placement<'a> {
                 .collect(),
             column_times: Vec::new(),
             column_positions: Vec::new(),
+            // `first` is the position of the first lane, and `pitch` is the distance between neighboring lanes.
             lanes: Lanes {
                 time: layout.pick(TimeAxis::Right, TimeAxis::Down),
                 first: layout.pick(78.0, 62.0 + lane_spacing / 2.0),
@@ -70,7 +74,7 @@ impl<'a> Placement<'a> {
         placement
     }
 
-    /// Returns the width and the height.
+    /// Returns the width and the height of the picture.
     pub fn size(&self) -> (f64, f64) {
         let lanes_extent =
             self.lanes.across(self.timeline.lanes.len().max(1)) - self.lanes.pitch / 2.0;
@@ -82,6 +86,7 @@ impl<'a> Placement<'a> {
 
     /// Assigns the start and end of each mark to a column.
     fn assign_columns(&mut self) {
+        // Each boundary is the start or the end of a mark: `(time, event index, is_end, mark index)`.
         let mut boundaries = Vec::new();
         for (index, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
             boundaries.push((mark.from, mark.event, false, index));
@@ -117,7 +122,8 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// Positions the columns so that no marks overlap, then spreads the columns across the width of the page.
+    /// Positions the columns so that no marks overlap. The wide layout also spreads the columns across the width of the
+    /// page.
     fn place_columns(&mut self) {
         let gap = |pair: &[Duration]| (1.0 + (pair[1] - pair[0]).as_secs_f64() * 1000.0).log10();
         let gaps = self
@@ -126,8 +132,8 @@ impl<'a> Placement<'a> {
             .map(|pair| 1.0 + 0.5 * gap(pair));
         let gaps: Vec<f64> = gaps.collect();
         let name_extent = |name: &String| self.layout.pick(14.0 + text_width(name, 20.0), 30.0);
-        // The position at which the free space on each lane starts. Initially this is the end of the lane's name, and
-        // later the end of the lane's last operation.
+        // For each lane, the position at which its free space starts. The free space initially starts after the lane's
+        // name, and later after the last operation that was placed on the lane.
         let mut free_space_starts: Vec<f64> = self.timeline.lanes.iter().map(name_extent).collect();
         let mut position = free_space_starts
             .iter()
@@ -186,8 +192,9 @@ impl<'a> Placement<'a> {
     /// Returns half the length of an operation along the time axis.
     pub fn half_length(&self, mark: &Mark) -> f64 {
         let lines = self.label_lines(&mark.label);
-        // In the narrow layout, time runs downward, so the annotations above or below the operation (its client and the
-        // node's state) add to its length.
+        // `mark.beside` holds the operation's annotations: its client, and possibly the node's state. The narrow layout
+        // draws them above or below the operation. Time runs downward in that layout, so the annotations add to the
+        // operation's length.
         let annotation_height = if mark.beside.len() > 1 { 32.0 } else { 18.0 };
         self.layout.pick(
             text_width(&lines[0], 17.0) / 2.0 + 10.0,
@@ -203,14 +210,15 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// Returns the point at `position` on the time axis, shifted sideways from `lane` by `offset` pixels.
+    /// Returns the point that lies at `position` along the time axis and `offset` pixels to the side of `lane`.
     pub fn point(&self, position: f64, lane: usize, offset: f64) -> Point {
         self.lanes
             .point(position, self.lanes.across(lane) + offset)
             .into()
     }
 
-    /// Returns the position of a column along the time axis, or the end of the lanes for `None`.
+    /// Returns the position of `column` along the time axis. If `column` is `None`, returns a position near the end of
+    /// the lanes.
     pub fn position_or_end(&self, column: Option<usize>) -> f64 {
         column.map_or(self.end - 8.0, |column| self.column_positions[column])
     }

@@ -1,19 +1,25 @@
-//! Draws space-time diagrams: a lane for each node, time along the lanes, and messages between them.
+//! Draws space-time diagrams. Each node has a line called its *lane*, time runs along the lanes, and messages are
+//! arrows from one lane to another.
 //!
-//! Explanations, `messages.svg` and the lessons' pictures all use this module. Each caller has its own time scale and
-//! style sheet, so callers pass times as pixel positions, and every shape gets a CSS class.
+//! A position has two components, both in pixels. `along` is measured along the time axis, and `across` is measured at
+//! a right angle to that axis.
+//!
+//! This module is used for anomaly reports, for `messages.svg`, and for the pictures in the lessons. The callers differ
+//! in their time scales and style sheets. Each caller therefore converts its times to pixels, and styles the shapes
+//! through their CSS classes.
 
 use std::ops::Range;
 
 use crate::svg::Svg;
 
-/// The corner radius of bars and bands, in pixels.
+/// The corner radius of rectangles, in pixels.
 const CORNER_RADIUS: f64 = 4.0;
 
 /// The radius of a dot, and half the width of a cross, in pixels.
 const MARKER_RADIUS: f64 = 7.0;
 
-/// The distance between each end of a partition line and the edge of the fault's shaded band, in pixels.
+/// A partition is drawn as a line inside a shaded band. This is the gap between each end of the line and the edge of
+/// the band, in pixels.
 const PARTITION_LINE_INSET: f64 = 6.0;
 
 /// The direction in which time runs.
@@ -37,21 +43,21 @@ pub struct OnLane {
 /// The lanes of a diagram, which are evenly spaced.
 #[derive(Clone, Copy, Debug)]
 pub struct Lanes {
-    /// The direction of the lanes.
+    /// The direction in which time runs along the lanes.
     pub time: TimeAxis,
-    /// The position of the first lane perpendicular to the time axis, in pixels.
+    /// The `across` position of the first lane, in pixels.
     pub first: f64,
     /// The distance between neighboring lanes, in pixels.
     pub pitch: f64,
 }
 
 impl Lanes {
-    /// Returns the position of a lane perpendicular to the time axis, in pixels.
+    /// Returns the `across` position of a lane, in pixels. For a horizontal lane, this is its y coordinate.
     pub fn across(&self, lane: usize) -> f64 {
         self.first + self.pitch * lane as f64
     }
 
-    /// Converts a position along the time axis and a position perpendicular to it into `(x, y)` coordinates.
+    /// Converts the components `along` and `across` into `(x, y)` coordinates.
     pub fn point(&self, along: f64, across: f64) -> (f64, f64) {
         match self.time {
             TimeAxis::Right => (along, across),
@@ -70,13 +76,13 @@ impl Lanes {
         svg.line("lane", from, to);
     }
 
-    /// Draws a grid line across the lanes.
+    /// Draws a grid line across the lanes, to mark a point in time.
     pub fn tick(&self, svg: &mut Svg, along: f64, across: Range<f64>) {
         let [from, to] = [across.start, across.end].map(|across| self.point(along, across));
         svg.line("tick", from, to);
     }
 
-    /// Draws a delivered message as an arrow. Only the part within `visible` along the time axis is drawn.
+    /// Draws a delivered message as an arrow. The arrow is clipped to `visible`, a range of the time axis.
     pub fn message(
         &self,
         svg: &mut Svg,
@@ -100,8 +106,8 @@ impl Lanes {
         }
     }
 
-    /// Draws a message that was lost at the given `fraction` of the way to its destination. Returns the point at which
-    /// the message's line ends.
+    /// Draws a lost message as a line that covers only `fraction` of the way to the destination. Returns the point at
+    /// which the line ends.
     pub fn lost_message(
         &self,
         svg: &mut Svg,
@@ -114,7 +120,7 @@ impl Lanes {
         end
     }
 
-    /// Draws a state of a node as a bar on its lane. `width` is the thickness of the bar, in pixels.
+    /// Draws a bar on a node's lane, to show that the node is in some state. `width` is in pixels.
     pub fn bar(&self, svg: &mut Svg, class: &str, lane: usize, along: Range<f64>, width: f64) {
         let middle = self.across(lane);
         self.band(
@@ -125,7 +131,7 @@ impl Lanes {
         );
     }
 
-    /// Shades a period, such as a fault, across several lanes.
+    /// Draws a shaded band across several lanes, to mark a period such as the duration of a fault.
     pub fn band(&self, svg: &mut Svg, class: &str, along: Range<f64>, across: Range<f64>) {
         let from = self.point(along.start, across.start);
         let to = self.point(along.end.max(along.start), across.end);
@@ -143,12 +149,13 @@ impl Lanes {
         );
     }
 
-    /// Draws a client's request or its reply as a dot.
+    /// Draws a dot that represents a client's request or a node's reply to a client.
     pub fn dot(&self, svg: &mut Svg, class: &str, position: OnLane) {
         svg.circle(class, self.locate(position), MARKER_RADIUS);
     }
 
-    /// Returns the point at the given `fraction` of the way from `from` to `to`.
+    /// Returns the point that lies `fraction` of the way between two points. A fraction of 0 gives `from`, and 1 gives
+    /// `to`.
     pub fn between(&self, from: OnLane, to: OnLane, fraction: f64) -> (f64, f64) {
         let (from, to) = (self.locate(from), self.locate(to));
         (

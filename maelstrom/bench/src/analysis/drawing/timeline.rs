@@ -1,7 +1,10 @@
-//! Lays out an explanation's timeline as a space-time diagram, and labels it.
+//! Draws the timeline of an anomaly's explanation as a labeled space-time diagram.
 //!
-//! Each node has a lane, which is a line along the time axis. A mark is a shape on the timeline, such as an operation
-//! or a message.
+//! Each node has a *lane*, which is a line parallel to the time axis. A *mark* is an element of the diagram, such as an
+//! operation or a message. A *column* is a position on the time axis at which marks start or end.
+//!
+//! Time runs to the right in the wide layout, and downward in the narrow layout. Positions are therefore given as
+//! `along` (parallel to the time axis) and `across` (perpendicular to it).
 
 use crate::explanation::{Mark, Shape, Timeline, Tone};
 
@@ -33,7 +36,9 @@ pub(super) fn draw(timeline: &Timeline, title: &str, layout: Layout) -> String {
 /// Returns a shape's z-order. Higher layers are drawn on top.
 fn layer_of(shape: Shape) -> usize {
     match shape {
+        // A `Band` shows a fault of the whole network, and a `Cut` shows a fault of one node or one link.
         Shape::Band | Shape::Cut => 0,
+        // A `Span` is a bar that shows how long a node was in some state.
         Shape::Span => 1,
         Shape::Message | Shape::Note => 2,
         Shape::Operation => 3,
@@ -46,6 +51,7 @@ impl Placement<'_> {
         let (height, lanes) = (self.size().1, &self.timeline.lanes);
         let (mut last_label_position, mut last_label) = (f64::MIN, String::new());
         for (time, &position) in self.column_times.iter().zip(&self.column_positions) {
+            // `pitch` is the distance between neighboring lanes.
             let start = self.lanes.across(0) - self.lanes.pitch * 0.36;
             let end = self.lanes.across(lanes.len() - 1) + self.lanes.pitch * 0.42;
             self.lanes.tick(pen.svg, position, start..end);
@@ -91,6 +97,7 @@ impl Placement<'_> {
                     &mark.label,
                 );
             }
+            // A message without an end column never arrived.
             Shape::Message => {
                 let ends = [
                     on_lane(from_lane, start),
@@ -111,7 +118,7 @@ impl Placement<'_> {
                     .bar(pen.svg, "span", from_lane, start..end, width);
                 self.draw_span_label(pen, mark, start, end);
             }
-            // A note describes something that did not happen, and is drawn next to the lane.
+            // A note says that an expected event did not happen. It is drawn next to the lane.
             Shape::Note if self.layout == Layout::Wide => {
                 let (class, label_offset) =
                     if text_width(&mark.label, 17.0) < self.end - start - 20.0 {
@@ -138,6 +145,7 @@ impl Placement<'_> {
         }
     }
 
+    /// Draws an operation as a pill-shaped label, with its annotations (`mark.beside`) above or below the pill.
     fn draw_operation(&self, pen: &mut Pen<'_>, mark: &Mark, center: Point) {
         let lines = self.label_lines(&mark.label);
         pen.pill("pill", center, &lines);
@@ -154,7 +162,8 @@ impl Placement<'_> {
         }
     }
 
-    /// Labels the bar that shows a node's state, if the label fits between the operations on that node's lane.
+    /// Labels the bar that shows a node's state. The label is drawn only in the wide layout, and only if it fits
+    /// between the operations on the node's lane.
     fn draw_span_label(&self, pen: &mut Pen<'_>, mark: &Mark, start: f64, end: f64) {
         let lane = mark.lanes[0];
         let marks = self
@@ -190,7 +199,8 @@ impl Placement<'_> {
         }
     }
 
-    /// Shades the period of a fault. For a partition, also draws a line between the separated lanes.
+    /// Shades the period during which a fault is active. For a partition, also draws a line between the separated
+    /// lanes.
     fn draw_band(&self, pen: &mut Pen<'_>, mark: &Mark, [start, end]: [f64; 2]) {
         let ([a, b], margin) = (mark.lanes, self.lanes.pitch * 0.45);
         let [first_lane, last_lane] = if a == b && mark.shape == Shape::Cut {
@@ -203,7 +213,7 @@ impl Placement<'_> {
         self.lanes
             .band(pen.svg, "band", start..end.max(start + 3.0), across);
         if a != b {
-            // Draw the partition line next to lane `b`, on the side that faces lane `a`.
+            // Draw the partition line next to `receiver_lane`, on the side that faces `sender_lane`.
             self.lanes
                 .partition_line(pen.svg, if a < b { b - 1 } else { b }, start..end);
         }
@@ -212,7 +222,7 @@ impl Placement<'_> {
         pen.text("band-text start halo", label_point, &mark.label);
     }
 
-    /// Connects the two operations that contradict each other.
+    /// Draws a line between the two operations that contradict each other (`timeline.clash`).
     fn draw_contradiction(&self, pen: &mut Pen<'_>) {
         let Some((correct_event, wrong_event)) = self.timeline.clash else {
             return;

@@ -1,6 +1,6 @@
-//! Extracts from a run's messages the reads and writes that nodes sent to the key-value services.
+//! Finds the reads and writes that nodes sent to the key-value services during a run.
 //!
-//! A row is the index of a message in the message table.
+//! The input is the *message table*, which has one row for each message of the run.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +13,13 @@ use crate::trace::{EndpointRole, MessageTable, role};
 /// The error code that a service returns for a read of a key that does not exist.
 const KEY_DOES_NOT_EXIST: i64 = 20;
 
-/// A completed read or write of a key in a service.
+/// A completed read or write of a key in a key-value service. A successful compare-and-set counts as a write.
 pub(super) struct Access {
+    /// The endpoint index of the node that sent the request.
     pub node: usize,
-    /// The row of the request in the message table.
+    /// The index of the request's row in the message table.
     pub request: usize,
-    /// The row of the reply in the message table.
+    /// The index of the reply's row in the message table.
     pub reply: usize,
     /// The value that was read or written.
     pub value: Json,
@@ -26,7 +27,7 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// Returns whether the node that handled `operation` made this access while the operation was in progress.
+    /// Returns whether this access happened during `operation`, and came from the node that handled the operation.
     pub fn belongs_to(&self, records: &Records<'_>, operation: &Operation) -> bool {
         let (invocation, Some(completion)) = records.pair(operation) else {
             return false;
@@ -38,7 +39,8 @@ impl Access {
     }
 }
 
-/// Returns the accesses to each key of each service, in the order in which they were served.
+/// Returns one list of accesses for each combination of service and key. Each list is in the order in which the service
+/// received the requests.
 pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
     let mut accesses_by_key: BTreeMap<(usize, String), Vec<Access>> = BTreeMap::new();
     for (request, row) in table.rows.iter().enumerate() {

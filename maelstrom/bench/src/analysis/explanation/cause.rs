@@ -1,7 +1,12 @@
-//! The causes of anomalies that Eddy can identify, represented as data.
+//! The causes that Eddy can identify for an anomaly.
 //!
-//! A cause refers to its evidence by index. Messages are identified by their `Row` in the message table, operations by
-//! their index in the history, and faults by their index in [`Records::faults`].
+//! A cause refers to its evidence by index:
+//!
+//! - A network message is a `Row`, an index into the run's message table.
+//! - An operation is an index into the history. Examples are the `usize` fields `poll`, `send` and `add`.
+//! - A fault is an index into [`Records::faults`]. Examples are the fields `kill` and `partition`.
+//!
+//! A *service* is one of the key-value stores that Eddy provides to the nodes, such as `lin-kv`.
 
 use std::time::Duration;
 
@@ -12,93 +17,101 @@ use crate::net::{Fate, Intervention};
 /// The index of a message in the run's message table.
 pub(super) type Row = usize;
 
-/// A cause of an anomaly. If several causes apply, the one that sorts first is reported, so the more specific variants
-/// come first. Causes of the same variant are ordered by their first field, which is chosen so that shorter
-/// explanations come first.
+/// A cause of an anomaly.
+///
+/// If several causes apply, Eddy reports the cause that sorts first. The more specific variants are therefore declared
+/// first. Within a variant, the first field decides the order. That field is chosen so that causes with shorter
+/// explanations sort first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cause {
-    /// Every poll skips the message at the offset that the poll requested.
+    /// Every poll of a Kafka log skips the entry at the requested offset.
     PollsSkipRequestedOffset { poll: PollStart },
-    /// The messages of one poll are not sorted by offset.
+    /// A poll returned log entries that are not sorted by offset.
     PollOutOfOrder { poll: usize, order: PollOrder },
-    /// A node returned a definite error for an operation after it had forwarded the write in `message`.
+    /// A node forwarded an operation's write, but then told the client that the operation had definitely failed.
+    /// `message` is the forwarded write, and `error` is the reply to the client.
     PrematureError {
         operation: usize,
         message: Row,
         error: Row,
     },
-    /// A node overwrote a value in a key-value service without having read that value. The node based `write` on
-    /// `read`, and so replaced `lost_write`. `same_read` is the read before `lost_write`, if it returned the same value
-    /// as `read`. Each row refers to a request.
+    /// A node overwrote a value in a service without having read that value. Each `Row` here is a request to the
+    /// service.
     LostUpdate {
+        /// The read on which `lost_write` was based, if it returned the same value as `read`. Otherwise `None`.
         same_read: Option<Row>,
+        /// The read on which `write` was based.
         read: Row,
+        /// The write whose value was overwritten.
         lost_write: Row,
         write: Row,
     },
-    /// A node executed a client's compare-and-set as a plain write, while the service held a value other than
-    /// `expected`.
+    /// A node executed a client's compare-and-set as a plain write to a service. At that time, the service's value was
+    /// not the `expected` value.
     UncheckedWrite {
         previous_write: Row,
         write: Row,
         expected: Value,
     },
-    /// A node acknowledged an operation although a service had rejected the operation's compare-and-set.
+    /// A node acknowledged an operation although a service had rejected the operation's compare-and-set. `refusal` is
+    /// the service's error reply.
     IgnoredRefusal { operation: usize, refusal: Row },
-    /// A restarted node replaced its count in a service with a lower one.
+    /// A node stored its count in a service, restarted, and then overwrote that count with a lower one.
     OverwroteAfterRestart { old: Row, new: Row, kill: usize },
-    /// A node applied one addition to a service twice.
+    /// A node applied one addition twice to a counter that is stored in a service.
     StoredTwice { add: usize, first: Row, second: Row },
     /// A service returned a value that had already been overwritten.
     StaleServiceRead { newer: Row, read: Row },
-    /// A node merged a received count incorrectly.
+    /// A node got a wrong result when it merged a peer's count with its own.
     WrongMerge(Merge),
-    /// A node counted an addition once for each copy that it received. `second` equals `first` if the network
-    /// duplicated the message.
+    /// A node received the same addition twice, and counted it both times. `first` and `second` are the two messages.
+    /// They are the same row if the network duplicated a single message.
     CountedTwice {
         amount: i128,
         first: Row,
         second: Row,
     },
-    /// Messages that carried additions to a node were dropped. The dropped additions account for the error in the
-    /// node's count.
+    /// A node's counter is wrong because messages that carried additions to the node were dropped. `count` is the
+    /// number of dropped additions, and `amount` and `message` describe one of them.
     AdditionsDropped {
         amount: i128,
         message: Row,
         count: usize,
     },
-    /// A node counts only the additions of its own clients.
+    /// A node's counter includes only the additions from the node's own clients.
     OwnAdditionsOnly {
         node: String,
         has_received_messages: bool,
     },
-    /// Two nodes on opposite sides of a partition each executed an operation without consulting another server.
+    /// Two nodes on opposite sides of a partition each executed an operation without consulting another node or a
+    /// service.
     SplitBrain {
         partition: usize,
         executions: [Execution; 2],
     },
-    /// Two elements reached two nodes in opposite orders.
+    /// Two nodes received the same two list elements, but in opposite orders.
     CrossedUpdates {
         key: Value,
         elements: [Value; 2],
         nodes: [String; 2],
         messages: Vec<(Row, Value)>,
     },
-    /// A node replied from its local state while it was partitioned from the node that had executed a write.
+    /// A node replied from its local state while a partition separated it from `writer`, the node that had executed a
+    /// write.
     IsolatedAnswer {
         partition: usize,
         execution: Execution,
         writer: String,
     },
-    /// A message with an old value arrived after the new value.
+    /// A node received a new value, and then a `message` that restored the old `value`.
     OldValueRestored {
         message: Row,
         key: Value,
         value: Value,
     },
-    /// A node was killed between two operations that it executed.
+    /// A node was killed and restarted between two operations that it executed.
     Killed { kill: usize, node: String },
-    /// A node answered from its local state without having received an update. The update was either late or dropped.
+    /// A node replied from its local state without having received an update. The update was either late or dropped.
     MissedUpdate {
         message: Row,
         key: Value,
@@ -111,23 +124,23 @@ pub(super) enum Cause {
         kill: usize,
         received_at: Duration,
     },
-    /// A node replaced its own set with a received set.
+    /// A node replaced its own set with a set that it received, instead of merging the two.
     SetReplaced { path: DeliveryPath, message: Row },
-    /// Every message that carried an element to a node was dropped.
+    /// A node lacks an element because every message that carried the element to the node was dropped.
     NeverResent {
         path: DeliveryPath,
         attempts: Vec<Row>,
     },
-    /// A node received an element but does not return it in reads. `was_read` is whether an earlier read on that node
-    /// did return the element.
+    /// A node received an element, but its reads do not return the element. `was_read` is true if an earlier read on
+    /// that node did return the element.
     Discarded {
         path: DeliveryPath,
         received_at: Duration,
         was_read: bool,
     },
-    /// A node lacks an element because its neighbor had the element but never forwarded it. `is_only_in_topology` means
-    /// that the two nodes are adjacent in the topology but exchanged no messages.
+    /// A node lacks an element because its neighbor had the element but never forwarded it.
     NotForwarded {
+        /// Whether the two nodes exchanged no messages at all, although the topology makes them neighbors.
         is_only_in_topology: bool,
         path: DeliveryPath,
         neighbor: String,
@@ -138,35 +151,39 @@ pub(super) enum Cause {
         path: DeliveryPath,
         received_at: Duration,
     },
-    /// A node lacks an element because no other node ever sent it that element.
+    /// A node lacks an element because no other node ever sent the element to it.
     NeverSent,
     /// A poll returned a later offset while the send for an earlier offset was still in progress.
     PollOvertookSend { poll: PollStart, send: usize },
-    /// A poll returned the messages before and after an offset whose send was still in progress.
+    /// A poll skipped `offset`, but returned the entries before and after it. The send for `offset` was still in
+    /// progress.
     PollSkippedInFlightSend { send: usize, offset: i64 },
-    /// A poll's result started before the requested offset, or skipped a message that the node had returned earlier.
+    /// A poll's result started at the wrong offset. Either it started before the requested offset, or it skipped an
+    /// entry that the node had returned earlier.
     PollFromWrongOffset { poll: PollStart },
     /// The nodes sent each other no messages.
     NoMessages,
-    /// A node answered from its local state.
+    /// A node replied from its local state.
     LocalAnswer { execution: Execution },
     /// One node handled two conflicting operations at the same time.
     Interleaved { node: String },
-    /// The IDs are timestamps in this unit.
+    /// The generated IDs are timestamps, measured in `unit`.
     TimestampIds { unit: &'static str },
-    /// The IDs exceed the precision of a double, and have been rounded.
+    /// The generated IDs were rounded, because they are too large for a double-precision float to represent exactly.
     RoundedIds,
     /// Two nodes generate the same sequence of IDs, which begins with `prefix`.
     SameIdSequence { prefix: Vec<Value> },
-    /// The run fails only if this message is dropped. This cause must be confirmed by a replay.
+    /// The failure depends on the loss of this message. To confirm this cause, Eddy replays the run and delivers the
+    /// message.
     DependsOnDroppedMessage { message: Row },
-    /// The run fails only if this fault is injected. This cause must be confirmed by a replay.
+    /// The failure depends on this fault. To confirm this cause, Eddy replays the run without the fault.
     DependsOnFault { fault: usize },
 }
 
 /// The messages that carried an element to a node. Shorter paths sort first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct DeliveryPath {
+    /// The length of `rows`. This field comes first so that it determines the sort order.
     pub length: usize,
     pub rows: Vec<Row>,
 }
@@ -180,16 +197,17 @@ impl From<Vec<Row>> for DeliveryPath {
     }
 }
 
-/// Where and when an operation was executed. If the client's node forwarded the request, this describes the last node
-/// in the chain.
+/// Where and when an operation was executed. If the request was forwarded from node to node, `node` is the last of
+/// those nodes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Execution {
     pub operation: usize,
     pub node: String,
     /// The requests that forwarded the operation to `node`.
     pub hops: Vec<Row>,
-    /// When the request arrived at `node`, and when `node` replied.
+    /// When the request arrived at `node`.
     pub arrived_at: Duration,
+    /// When `node` replied.
     pub replied_at: Duration,
 }
 
@@ -202,27 +220,30 @@ pub(super) struct PollStart {
     pub first: i64,
 }
 
-/// The order that all polls of a key use instead of ascending offsets. `AsStrings` means that the offsets are sorted as
-/// text, so that 10 comes before 2.
+/// The wrong order in which the polls of a key return their offsets. The correct order is ascending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum PollOrder {
     Descending,
+    /// The offsets are sorted as text, so that 10 comes before 2.
     AsStrings,
     Other,
 }
 
-/// The first time that a counter node merged a received count into its own and got a wrong result.
+/// The first wrong merge in a counter run. In a *merge*, a node combines a count from a peer with its own count.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Merge {
     pub message: Row,
-    /// The receiver's count before the merge, the received count, the count after the merge, and the correct count.
+    /// The receiver's count before the merge.
     pub before: i128,
+    /// The count in the message.
     pub received: i128,
+    /// The receiver's count after the merge.
     pub after: i128,
+    /// The count that the merge should have produced.
     pub correct: i128,
-    /// The history indices of the additions that are included in the sender's or the receiver's count.
+    /// The history indices of the `add` operations that the sender's or the receiver's count includes.
     pub adds: Vec<usize>,
-    /// The node's merge rule, if exactly one rule explains the run.
+    /// The rule that the node uses to merge, or `None` if the run fits no rule or several rules.
     pub rule: Option<MergeRule>,
     /// Whether messages carry a count per node rather than a single sum.
     pub is_per_node: bool,
@@ -288,12 +309,12 @@ impl Cause {
         )
     }
 
-    /// Returns the replay intervention that removes the fault or message drop behind this cause. An intervention is a
-    /// change that is applied when the run is replayed. Returns `None` if the cause involves neither.
+    /// Returns the *intervention* (a change to apply in a replay) that removes the fault or the message loss behind
+    /// this cause. Returns `None` if the cause involves neither a fault nor a lost message.
     pub fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
         let suspend_fault = |fault: &crate::trace::FaultInterval| match &*fault.name {
-            // A kill or a pause is injected at one instant, so suspend faults only at that instant. Other faults that
-            // occur while the node is down stay in the replay.
+            // A kill or a pause is injected at one instant, so suppress faults only at that instant. The replay still
+            // injects the other faults that began while the node was down.
             "kill" | "pause" => Intervention::SuspendFaults(fault.from, fault.from),
             _ => Intervention::SuspendFaults(
                 fault.from,
@@ -324,6 +345,7 @@ impl Cause {
             | Cause::DependsOnDroppedMessage { message } => deliver_message(*message),
             Cause::NeverResent { attempts, .. } => deliver_message(*attempts.last()?),
             Cause::CountedTwice { first, .. } => {
+                // If the reply to the first message was lost, that loss caused the retry. Deliver the reply.
                 deliver_message(records.table.rows[*first].answer?)
             }
             _ => None,

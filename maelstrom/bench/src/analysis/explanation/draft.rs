@@ -1,5 +1,6 @@
-//! Builds an explanation by collecting its events and its marks. An event is one sentence about an operation, a message
-//! or a fault. A mark is a shape that represents an event in the timeline picture, which has one lane per node.
+//! Builds the explanation of an anomaly from *events* and *marks*. An event is one sentence about an operation, a
+//! message or a fault. A mark is a shape that represents an event in the timeline picture. The timeline has one lane
+//! per node. A mark's *tone* (neutral or wrong, for example) determines its color.
 
 use std::time::Duration;
 
@@ -13,10 +14,11 @@ use crate::trace::{FaultInterval, MessageRow};
 #[derive(Clone)]
 pub(super) struct Draft<'a> {
     pub records: &'a Records<'a>,
+    /// The key or set member that the explanation is about.
     pub subject: Subject<'a>,
     pub events: Vec<Event>,
-    /// Another picture to show instead of the timeline: a grid of log offsets, or a cycle of transactions. The picture
-    /// refers to events by index.
+    /// If set, this picture is shown instead of the timeline. It is either a grid of log offsets or a cycle of
+    /// transactions, and it refers to events by index.
     pub picture: Option<Picture>,
     timeline: Timeline,
 }
@@ -49,8 +51,8 @@ impl<'a> Draft<'a> {
         sentence.insert_str(sentence.len() - 1, text);
     }
 
-    /// Returns the lane of a node, adding a lane at the bottom if necessary. The empty name stands for all nodes, and
-    /// maps to the first lane.
+    /// Returns the index of a node's lane, adding a lane at the bottom if necessary. If `node` is the empty string,
+    /// which means "all nodes", the result is 0.
     pub fn ensure_lane(&mut self, node: &str) -> usize {
         let lanes = &mut self.timeline.lanes;
         if node.is_empty() {
@@ -63,8 +65,8 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// Adds a mark for an event. The mark extends from `nodes[0]` to `nodes[1]`, and from time `from` to time `to`.
-    /// `to` is `None` if the mark has no end time.
+    /// Adds a mark for an event. The mark extends from the lane of `nodes[0]` to the lane of `nodes[1]`. It starts at
+    /// time `from` and ends at time `to`, which is `None` if the mark has no end time.
     pub fn add_mark(
         &mut self,
         (event, tone, label): (usize, Tone, &str),
@@ -86,7 +88,7 @@ impl<'a> Draft<'a> {
         });
     }
 
-    /// Adds a mark on the lane of `node` that starts at the time of `event`.
+    /// Adds a mark to the lane of `node`. The mark starts at the time of `event`.
     pub fn mark_on_lane(
         &mut self,
         event: usize,
@@ -99,7 +101,7 @@ impl<'a> Draft<'a> {
         self.add_mark((event, tone, label), shape, [node; 2], time_range);
     }
 
-    /// Ends all spans on the lane of `node` at time `at`. A span is a bar that shows a node's state.
+    /// Sets the end time of every span in the lane of `node` to `at`. A span is a bar that shows a node's state.
     pub fn close_spans(&mut self, node: &str, at: Duration) {
         let lane = self.ensure_lane(node);
         let marks = self.timeline.marks.iter_mut();
@@ -107,8 +109,8 @@ impl<'a> Draft<'a> {
         spans.for_each(|span| span.to = Some(at));
     }
 
-    /// Adds a message between servers. The event's time is the arrival time, or the send time if the message never
-    /// arrived.
+    /// Adds an event and a mark for a server-to-server message, and returns the event's index. The event's time is the
+    /// arrival time, or the send time if the message never arrived.
     pub fn add_message(
         &mut self,
         message: &MessageRow,
@@ -132,7 +134,7 @@ impl<'a> Draft<'a> {
         event
     }
 
-    /// Adds a message between servers with a standard sentence. `content` describes the payload.
+    /// Like `add_message`, but generates the event's sentence. `content` describes the payload.
     pub fn add_delivery(
         &mut self,
         message: &MessageRow,
@@ -149,18 +151,18 @@ impl<'a> Draft<'a> {
         self.add_message(message, tone, label, text)
     }
 
-    /// Returns the history indices of the events that are operations.
+    /// Returns the history index of every operation that has been added.
     pub fn operation_indices(&self) -> Vec<usize> {
         self.events.iter().filter_map(Event::operation).collect()
     }
 
-    /// Adds the operation with this history index, like [`add_operation`](Draft::add_operation).
+    /// Like [`add_operation`](Draft::add_operation), but takes the operation's index in the history.
     pub fn add_operation_by_index(&mut self, index: usize, tone: Tone) -> usize {
         self.add_operation(self.records.operation(index), tone)
     }
 
-    /// Adds an operation with its standard wording, and returns the index of its event. If the operation was added
-    /// before, only returns the existing index.
+    /// Adds an operation with a generated label and sentence, and returns the index of its event. If the operation
+    /// already has an event, returns that event's index and adds nothing.
     pub fn add_operation(&mut self, operation: &Operation, tone: Tone) -> usize {
         let (invocation, completion) = self.records.pair(operation);
         let index = completion.unwrap_or(invocation).index;
@@ -176,7 +178,7 @@ impl<'a> Draft<'a> {
         self.add_labeled_operation(operation, at, tone, label_and_text)
     }
 
-    /// Adds an operation on the lane of its node, with the given label and sentence.
+    /// Adds an operation to the lane of its node, using the given label and sentence. Returns the index of the event.
     pub fn add_labeled_operation(
         &mut self,
         operation: &Operation,
@@ -200,7 +202,8 @@ impl<'a> Draft<'a> {
         event
     }
 
-    /// Adds a fault. For a partition or a kill, `blocked_link` is the sender and receiver of the blocked messages.
+    /// Adds an event and a mark for a fault. If the fault is a partition or a kill, `blocked_link` may name the sender
+    /// and the receiver of a message that the fault blocked.
     pub fn add_fault(&mut self, fault: &FaultInterval, blocked_link: Option<[&str; 2]>) {
         let (text, nodes) = match (&*fault.name, blocked_link) {
             ("partition", Some([a, b])) => {
@@ -236,7 +239,7 @@ impl<'a> Draft<'a> {
         self.add_mark((event, Tone::Plain, &fault.name), shape, nodes, time_range);
     }
 
-    /// Adds the fault that dropped a message, and returns that fault.
+    /// Adds the fault that dropped `message`, and returns that fault. Returns `None` if no fault dropped the message.
     pub fn add_fault_that_dropped(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
         let fault = self.records.fault_that_dropped(message)?;
         self.add_fault(fault, Some(self.records.table.ends(message)));
@@ -248,9 +251,9 @@ impl<'a> Draft<'a> {
         self.timeline.clash = Some((correct_event, wrong_event));
     }
 
-    /// Adds the server-to-server messages that were sent before the last operation, but only if all of the run's
-    /// server-to-server messages fit into the explanation. In such a small run, the order of the messages usually
-    /// matters.
+    /// Adds the server-to-server messages that were sent before the explanation's last operation. This happens only if
+    /// the run is so small that all of its server-to-server messages would fit. In such a run, the order of the
+    /// messages usually matters.
     fn add_messages_if_all_fit(&mut self) {
         let records = self.records;
         let shown_records: Vec<Record> = self.events.iter().map(|event| event.record).collect();
@@ -261,6 +264,7 @@ impl<'a> Draft<'a> {
         let last_operation_time = operation_times.max().unwrap_or_default();
         let messages = records.table.rows.iter().filter(|row| {
             let is_shown = shown_records.contains(&Record::Message(row.id));
+            // A negative send time means that the message was sent before the history began.
             records.table.is_between_servers(row) && !is_shown && row.sent_us >= 0
         });
         let free_slots = EVENTS_MAX.saturating_sub(shown_records.len());
@@ -280,8 +284,8 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Builds the explanation. `anomaly` is the anomaly's name, and `claim` and `cause` are the two halves of the
-    /// headline. Events are sorted by time, except that the events of a cycle keep their order.
+    /// Builds the explanation. `anomaly` is the anomaly's name. The headline consists of `claim` (what went wrong) and
+    /// `cause` (why). Events are sorted by time, unless the picture is a cycle of transactions.
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
             self.add_messages_if_all_fit();

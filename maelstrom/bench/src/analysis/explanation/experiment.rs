@@ -1,9 +1,10 @@
-//! Tests a suspected cause by replaying a deterministic run without the suspected fault or message drop.
+//! Tests the suspected cause of an anomaly by replaying the run with an *intervention*. An intervention removes one
+//! fault, or delivers one message that was dropped. The run must be deterministic.
 //!
-//! A run may fail in several places, so removing one fault or drop (an intervention) does not always make the run pass.
-//! A cause is therefore confirmed in either of two cases. In the first, the replay passes. In the second, the anomaly
-//! that the cause explains disappears, and another replay without any faults passes. That extra replay guards against
-//! an anomaly that merely moved, because every intervention changes the timing of later events.
+//! A cause is confirmed if the replay passes. But if a run has several independent anomalies, one intervention cannot
+//! make it pass. A cause is therefore also confirmed if two conditions hold: the replay removes the anomaly in
+//! question, and a second replay without any faults passes. The second condition is a safeguard. An intervention
+//! changes the timing of later events, so the anomaly might merely have moved to another place in the run.
 
 use std::time::Duration;
 
@@ -16,16 +17,17 @@ use crate::check::{Results, Verdict};
 use crate::history::{History, Kind, Operation};
 use crate::net::Intervention;
 
-/// The maximum number of replays that test causes, not counting the replay without faults. A replay of a Python node
-/// takes about a second, and the user is waiting.
+/// The maximum number of replays per run, not counting the replay without faults. The limit is low because the user is
+/// waiting, and one replay takes about a second if the nodes are written in Python.
 const REPLAYS_MAX: usize = 4;
 
 const NO_FAULTS: Intervention = Intervention::SuspendFaults(Duration::ZERO, Duration::MAX);
 
-/// Replays a run with one intervention. Returns its results and history, or `None` if the replay aborted.
+/// A function that replays a run with one intervention. It returns the replay's results and history, or `None` if the
+/// replay aborted.
 pub type Replay<'a> = &'a dyn Fn(Intervention) -> Option<(Results, History)>;
 
-/// Runs and caches the replays of one run.
+/// Performs the replays of one run, and caches their outcomes.
 pub(super) struct Experiments<'a> {
     records: &'a Records<'a>,
     replay: Replay<'a>,
@@ -41,8 +43,9 @@ impl<'a> Experiments<'a> {
         }
     }
 
-    /// Returns the evidence for a cause. A cause that involves no fault or drop is not replayed, and rests on the run's
-    /// records alone. Returns `None` if the replay refutes the cause, aborts, or would exceed `REPLAYS_MAX`.
+    /// Returns the evidence for a cause. If the cause involves a fault or a dropped message, this method replays the
+    /// run. Otherwise the only evidence is what the original run recorded. Returns `None` if the replay refutes the
+    /// cause, aborts, or would exceed `REPLAYS_MAX`.
     pub fn test_cause(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
         let records = self.records;
         let Some(intervention) = cause.intervention(records) else {
@@ -52,6 +55,8 @@ impl<'a> Experiments<'a> {
         if is_valid(results) {
             return Some(Evidence::ReplayPasses(intervention));
         }
+        // The replay did not pass. If `needs_replay` is true, only a passing replay can confirm the cause, so the cause
+        // is rejected. Any other cause can still be confirmed if its anomaly is gone.
         let is_anomaly_gone = !cause.needs_replay()
             && !anomaly_recurs(&Records::new(results, history, None), records, anomaly);
         (is_anomaly_gone && self.test_without_faults() == Some(Evidence::NeedsFaults))
@@ -119,8 +124,8 @@ fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomal
             })
         }
         Some(Symptom::WrongSum { read }) => {
-            // Other additions may still be wrong, so the anomaly counts as gone as soon as the size of the error
-            // changes.
+            // The error in the sum may have several causes, and the intervention removes only one of them. The anomaly
+            // therefore counts as gone if the size of the error changes.
             let node = original.node(read);
             let sum_error = |records: &Records<'_>| {
                 let analysis = records.results.workload_as::<CounterAnalysis>()?;
@@ -128,11 +133,14 @@ fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomal
                     .errors
                     .iter()
                     .find(|read| records.node(read) == node)?;
+                // `certain` is the sum of the acknowledged additions.
                 Some(i128::from(read.value.as_int()?) - analysis.certain)
             };
             sum_error(replay) == sum_error(original)
         }
         _ => {
+            // The anomaly recurs if the replay's checker rejects an operation that also appears in the original
+            // explanation.
             let shown_indices = anomaly.draft.operation_indices();
             let is_same = |a: &Operation, b: &Operation| {
                 (a.process, a.time, &a.value) == (b.process, b.time, &b.value)

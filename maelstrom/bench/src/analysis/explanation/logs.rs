@@ -10,8 +10,8 @@ use crate::history::{History, Kind, Operation, Process};
 use crate::text::{cut_off, is_message_echo};
 use crate::trace::{Log, LogLine};
 
-/// The maximum number of nodes that are quoted. Together with [`LINES_PER_NODE`], this keeps the excerpt and the
-/// explanation on one screen.
+/// The maximum number of nodes whose logs are quoted. This limit and [`LINES_PER_NODE`] are low enough that the quoted
+/// lines and the explanation of the failure fit on one screen.
 const NODES_MAX: usize = 3;
 
 const LINES_PER_NODE: usize = 3;
@@ -20,9 +20,9 @@ const LINES_PER_NODE: usize = 3;
 const LINE_CHARS_MAX: usize = 160;
 
 impl Results {
-    /// Stores a log excerpt. For each node involved in the failure, the excerpt has the last lines before that node's
-    /// last relevant event. Call this method after the explanation of the failure has been derived, because the
-    /// explanation determines which nodes are involved.
+    /// Sets `self.log_excerpt`. For each node that is involved in the failure, the excerpt holds the few lines that the
+    /// node logged just before its last event in the explanation. Derive the explanation before calling this method,
+    /// because the explanation determines which nodes are involved.
     #[doc(hidden)]
     pub fn quote_log(&mut self, history: &History, log: &Log) {
         let mut positions: Vec<usize> = Vec::new();
@@ -34,6 +34,7 @@ impl Results {
             if end == log.lines.len() && log.is_truncated {
                 continue;
             }
+            // Skip blank lines, and lines that only repeat a message that the node sent or received.
             let node_lines = (0..end).rev().filter(|&position| {
                 let line = &log.lines[position];
                 line.node == node && !line.text.trim().is_empty() && !is_message_echo(&line.text)
@@ -47,8 +48,8 @@ impl Results {
             .collect();
     }
 
-    /// Formats the [excerpt](Results::log_excerpt) under a heading, aligned with the explanation's events. Returns no
-    /// lines if the nodes logged nothing.
+    /// Formats the [excerpt](Results::log_excerpt) for the console, with a heading. The lines use the same column
+    /// layout as the explanation's events. Returns an empty list if the excerpt is empty.
     #[doc(hidden)]
     pub fn log_lines(&self) -> Vec<String> {
         let heading = self
@@ -89,6 +90,7 @@ impl Results {
                 .iter()
                 .filter(|node| parts(&headline).contains(&Part::Word(node)))
                 .collect();
+            // An event's `place` is the name of a node, a client or a fault.
             let is_relevant = |place: &String| {
                 if named_nodes.is_empty() {
                     nodes.contains(place)
@@ -112,7 +114,8 @@ impl Results {
         } else if self.verdict() == Verdict::Valid || self.is_interrupted() {
             Vec::new()
         } else {
-            // The run failed without an anomaly, so use the node of the first operation that did not succeed.
+            // The run is not valid, but there is no explanation. Use the node that received the first unsuccessful
+            // operation. Skip the functions in `NEVER_OK`, which are not meant to succeed.
             let first_failure = history.clients().find(|op| {
                 matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
             });
@@ -143,7 +146,8 @@ mod tests {
     use crate::check::check;
     use crate::workload::{GSet, Settings};
 
-    /// Returns the log excerpt for a three-node run. The history has an entry every 10 ms.
+    /// Returns the log excerpt for a three-node run. The history has an entry every 10 ms. Each item of `lines` holds a
+    /// time in milliseconds, a node name and the logged text.
     fn excerpt(operations: &str, lines: &[(i64, &str, &str)], is_truncated: bool) -> Vec<String> {
         let history = history(operations);
         let settings = Settings::new(&GSet, ["n0", "n1", "n2"].map(str::to_owned).to_vec());

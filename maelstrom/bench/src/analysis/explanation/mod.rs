@@ -1,15 +1,16 @@
-//! Explains what went wrong in a run, with a headline that names the faulty node, and a short list of the relevant
-//! events.
+//! Explains what went wrong in a run. An explanation consists of a headline that names the faulty node, and a short
+//! list of the relevant events. Four modules build it in turn:
 //!
 //! ```text
 //! anomaly  →  detect  →  experiment  →  render
 //! ```
 //!
-//! Module `anomaly` finds the operations that contradict each other. Module `detect` examines the records of the run
-//! and returns possible causes as data. In a simulated run, module `experiment` replays the run to test each cause that
-//! involves a fault. Module `render` turns the first confirmed cause into text. The console, the HTML pages,
-//! `results.json` and shrunk (minimized) runs all show the same [`Explanation`], whose [`Picture`] describes how to
-//! draw it.
+//! Module `anomaly` finds the operations that contradict each other. Module `detect` searches the run's history,
+//! messages and faults for possible causes. In a simulated run, module `experiment` replays the run to test each cause
+//! that involves a fault. Module `render` turns the first confirmed cause into text.
+//!
+//! The same [`Explanation`] appears on the console, in the HTML pages, in `results.json` and in the report of a shrunk
+//! (minimized) run. Its [`Picture`] describes how to draw it.
 
 mod access;
 mod anomaly;
@@ -46,13 +47,16 @@ use crate::edn::Value;
 use crate::history::History;
 use crate::trace::{MessageTable, fault_intervals};
 
-/// The maximum number of events in an explanation. Including the headline, an explanation has at most 12 lines.
+/// The maximum number of events in an explanation. Each event takes one line, so the events and the headline together
+/// take at most 12 lines.
 pub const EVENTS_MAX: usize = 11;
 
 impl Explanation {
-    /// Explains the first anomaly that the workload's checker found, or returns `None` if it found none. Without
-    /// `messages`, the explanation contains only operations and faults. If `results` already holds an explanation that
-    /// was tested by replay, returns that explanation.
+    /// Explains the first anomaly that the workload's checker found, or returns `None` if it found none. If `messages`
+    /// is `None`, the explanation contains only operations and faults.
+    ///
+    /// `results` may already hold an explanation whose cause was tested by replaying the run. In that case, this
+    /// function returns the stored explanation.
     pub fn of(
         results: &Results,
         history: &History,
@@ -92,6 +96,7 @@ impl Explanation {
             let example = &examples[example_index];
             let evidence = match &mut experiments {
                 Some(experiments) => experiments.test_cause(example, &cause),
+                // Without replays, accept only a cause that the recorded data proves on its own.
                 None => (!cause.needs_replay()).then_some(Evidence::Records),
             };
             if evidence.is_some() {
@@ -108,8 +113,8 @@ impl Explanation {
         ))
     }
 
-    /// Returns an explanation for each transaction cycle and each anomaly of a Kafka-style log, except for the anomaly
-    /// that the run's main explanation already covers.
+    /// Returns additional explanations: one for each transaction cycle, and one for each anomaly of a Kafka-style log.
+    /// Omits the anomaly that the run's main explanation already covers.
     pub fn for_other_anomalies(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
         let main_anomaly = results.diagnosis().map(|explanation| &*explanation.anomaly);
@@ -132,7 +137,7 @@ impl Explanation {
         anomaly::first_operations(&records).finish("", &claim, None)
     }
 
-    /// Returns the kinds of fault that appear in the events, such as `partition`.
+    /// Returns the names of the faults (such as `partition`) whose start or end is among this explanation's events.
     pub fn faults(&self, history: &History) -> BTreeSet<String> {
         let fault_entries = self.events.iter().filter_map(|event| match event.record {
             Record::Fault(index) => Some(index),
@@ -149,8 +154,9 @@ impl Explanation {
     }
 }
 
-/// Describes, in one line per value, how the value spread between nodes and why it did not reach the remaining nodes.
-/// Omits values that reached every node, and values that cannot be traced in the messages.
+/// Describes the path of each value through the cluster, in one line per value. The line says how the value spread, and
+/// why some nodes never received it. Omits values that reached every node, and values that cannot be traced in the
+/// messages.
 pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<String> {
     let values: Vec<String> = values.iter().filter_map(element).collect();
     let find_fields = || ValueFields::learn(history, table, ValueKind::Elements, &values);

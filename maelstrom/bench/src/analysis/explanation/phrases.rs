@@ -9,18 +9,19 @@ use crate::history::{Kind, Operation};
 pub(super) use crate::text::list;
 use crate::text::shortened;
 
-/// The maximum length of a value in a sentence, and of a label in a picture, in characters.
+/// The maximum length of a value in a sentence, in characters.
 const VALUE_CHARS_MAX: usize = 60;
+/// The maximum length of a label in a picture, in characters.
 const LABEL_CHARS_MAX: usize = 22;
 
-/// The number of trailing list elements that are shown for a read in a transaction.
+/// If a transaction reads a list, only this many elements at the end of the list are shown.
 const ELEMENTS_SHOWN: usize = 5;
 
-/// The number of elements that are shown on each side of the relevant element in an excerpt of a list.
+/// An excerpt of a list shows the relevant element, and this many elements on each side of it.
 const CONTEXT_ELEMENTS: usize = 2;
 
-/// The key or set member that an explanation is about. Operations are described only in terms of their effect on that
-/// key, or whether they observed that member.
+/// The key or set member that an explanation is about. If there is a key, an operation is described only by its effect
+/// on that key. If there is a member, a read is described only by whether it returned that member.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Subject<'a> {
     pub key: Option<&'a Value>,
@@ -37,6 +38,7 @@ pub(super) struct KeyAccess<'a> {
 }
 
 impl<'a> KeyAccess<'a> {
+    /// Returns the operation's effect on `key`, or `None` if no read or write of that key is known.
     pub fn from_operation(
         records: &Records<'a>,
         operation: &Operation,
@@ -77,7 +79,7 @@ impl<'a> KeyAccess<'a> {
         (observed.is_some() || written.is_some()).then_some(KeyAccess { observed, written })
     }
 
-    /// Describes the access as a short label and as a verb phrase.
+    /// Describes the access twice: as a short label, and as a verb phrase.
     fn describe(&self, key: &Value) -> (String, String) {
         let key = key.words();
         match [self.observed, self.written].map(|value| value.map(|value| excerpt(value, None))) {
@@ -100,8 +102,8 @@ impl<'a> KeyAccess<'a> {
     }
 }
 
-/// Formats a value. A list is shortened to the part around `element`, as in `… 3 2 5 …`. If `element` is `None` or not
-/// in the list, the last elements are shown.
+/// Formats a value. A list is shortened to the part around `element`, as in `… 3 2 5 …`. If `element` is `None` or is
+/// missing from the list, the end of the list is shown.
 pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
     let list = match value.as_seq() {
         Some(list @ [_, ..]) => list,
@@ -123,8 +125,8 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
     )
 }
 
-/// Returns the time of an operation, a short label for a picture, and a sentence. The time is the completion time if
-/// the operation only observes state, and the invocation time otherwise.
+/// Describes an operation as `(time, [label, sentence])`. The label is short enough for a picture. If the operation
+/// only observes state, `time` is its completion time. Otherwise it is the invocation time.
 pub(super) fn describe_operation(
     records: &Records<'_>,
     operation: &Operation,
@@ -138,6 +140,7 @@ pub(super) fn describe_operation(
         Some(Kind::Fail) => (", which was refused", ", which was refused"),
         _ => (", with an unknown outcome", ", with an unknown outcome"),
     };
+    // This closure returns a phrase such as " on n1", or an empty string if the operation's node is unknown.
     let node_phrase = |preposition: &str| records.node_phrase(operation, preposition);
     let key_access = subject
         .key
@@ -242,9 +245,9 @@ pub(super) fn describe_echo_reply(completion: &Operation) -> String {
     shortened(&text, VALUE_CHARS_MAX)
 }
 
-/// Formats the value of an operation so that it can follow the function name `f`, such as `4 to key 0` after `write`,
-/// or `{k1: [[3, 7]]}` after `poll`. Returns an empty string for `nil`. Lists in transactions are shortened to their
-/// last `elements_max` elements.
+/// Formats the value of an operation as the text that follows the function name `f`. For example, `write` may be
+/// followed by `4 to key 0`, and `poll` by `{k1: [[3, 7]]}`. Returns an empty string for `nil`. Lists in transactions
+/// are shortened to their last `elements_max` elements.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
     let register = value.as_seq().filter(|_| workload == "lin-kv");
     let strip_function_name = |text: String| match text.strip_prefix(f) {
@@ -269,8 +272,8 @@ pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usiz
     }
 }
 
-/// Describes the micro-operations (reads, writes, sends or polls) in an operation's value, in at most `VALUE_CHARS_MAX`
-/// characters. Returns `None` if the value is not a list of micro-operations.
+/// Describes the micro-operations (reads, writes, sends or polls) that make up `value`. The description has at most
+/// `VALUE_CHARS_MAX` characters. Returns `None` if the value is not a list of micro-operations.
 fn summarize_micro_ops(value: &Value) -> Option<String> {
     describe_micro_ops(value, ELEMENTS_SHOWN)
         .map(|description| shortened(&description, VALUE_CHARS_MAX))
@@ -286,7 +289,7 @@ fn describe_micro_ops(value: &Value, elements_max: usize) -> Option<String> {
         return None;
     }
     let descriptions = micro_ops.iter().map(|micro_op| match micro_op.as_seq() {
-        // An invocation does not contain the result of a read yet.
+        // In an invocation, a read has no result yet.
         Some([name, key, Value::Nil]) if name.as_keyword() == Some("r") => {
             format!("read key {}", key.words())
         }

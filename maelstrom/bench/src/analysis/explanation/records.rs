@@ -1,7 +1,7 @@
 //! Bundles everything that was recorded about a run, and provides the queries that explanations need.
 //!
-//! A row is the index of a message in the message table. An endpoint is a sender or receiver of messages: a client, a
-//! node or a service.
+//! The *message table* lists the messages of the run, and a *row* is an index into that table. An *endpoint* is a
+//! sender or receiver of messages: a client, a node or a service.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -28,8 +28,9 @@ pub(super) struct Records<'a> {
     pub table: &'a MessageTable,
     pub faults: Vec<FaultInterval>,
     pub contradictions: Vec<Contradiction>,
-    /// The message row of each operation's request, keyed by the index of the invocation.
+    /// The row of each operation's request, keyed by the history index of the operation's invocation.
     requests: OnceCell<BTreeMap<usize, usize>>,
+    /// The cached result of the `accesses` method.
     accesses: OnceCell<Vec<Vec<Access>>>,
 }
 
@@ -67,7 +68,7 @@ impl<'a> Records<'a> {
             .expect("the index refers to an entry of the history")
     }
 
-    /// Returns the index of an endpoint in the message table.
+    /// Returns the index of `name` in the message table's list of endpoints.
     pub fn endpoint_index(&self, name: &str) -> Option<usize> {
         self.table
             .endpoints
@@ -75,7 +76,7 @@ impl<'a> Records<'a> {
             .position(|endpoint| endpoint == name)
     }
 
-    /// Returns the index in `faults` of the last kill of `node` between `from` and `to`.
+    /// Finds the last kill of `node` between the times `from` and `to`. Returns the index of that kill in `faults`.
     pub fn last_kill(&self, node: &str, from: Duration, to: Duration) -> Option<usize> {
         let mut faults = self.faults.iter();
         faults.rposition(|fault| {
@@ -83,7 +84,8 @@ impl<'a> Records<'a> {
         })
     }
 
-    /// Describes the last kill that hit a node after the node had acknowledged a counter addition.
+    /// Finds the last kill whose victim had already acknowledged an addition to a counter, and describes that kill in a
+    /// sentence.
     pub fn describe_kill_after_add(&self) -> Option<String> {
         let has_acknowledged_add = |node: &String, until: Duration| {
             let mut earlier_operations = self.history.clients().take_while(|op| op.time <= until);
@@ -108,7 +110,8 @@ impl<'a> Records<'a> {
         })
     }
 
-    /// Returns the most recent reads of a set, latest first, and whether each contains `element`.
+    /// Returns the most recent successful reads of the set, latest first. Each `SetRead` says whether the read contains
+    /// `element`.
     pub fn recent_set_reads(&self, element: &Value) -> Vec<SetRead<'a>> {
         let reads = self
             .history
@@ -173,8 +176,8 @@ impl<'a> Records<'a> {
         node.unwrap_or_else(|| self.client(operation))
     }
 
-    /// Returns the node that an operation was sent to, or `None` if it is unknown. The sources, in order of preference,
-    /// are the messages, the operation's value, and the assignment of clients to nodes.
+    /// Returns the node that an operation was sent to, or `None` if it is unknown. Looks first at the messages, then at
+    /// the operation's value, and finally at the assignment of clients to nodes.
     pub fn known_node(&self, operation: &Operation) -> Option<String> {
         let from_messages = self.client_and_node(operation).map(|[_, node]| node);
         let from_value = operation.value.get("node").and_then(Value::as_str);
@@ -194,8 +197,8 @@ impl<'a> Records<'a> {
         Some(self.table.ends(&self.table.rows[request]))
     }
 
-    /// Returns the name of an operation's client: `client c13` if messages were recorded. Otherwise the process number
-    /// is used, as in `client 3`.
+    /// Returns the name of an operation's client, such as `client c13`. If no request was recorded, the name uses the
+    /// process number instead, as in `client 3`.
     pub fn client(&self, operation: &Operation) -> String {
         match self.client_and_node(operation) {
             Some([name, _]) => format!("client {name}"),
@@ -203,7 +206,8 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Describes a client's action, including the node if it is known: `client c3 read 5 from n1`.
+    /// Describes a client's action, for example `client c3 read 5 from n1`. The preposition and the node are left out
+    /// if the node is unknown.
     pub fn describe_action(
         &self,
         operation: &Operation,
@@ -218,6 +222,7 @@ impl<'a> Records<'a> {
     }
 
     /// Returns `preposition` followed by the node of an operation, or an empty string if the node is unknown.
+    /// `preposition` must include the spaces around it.
     pub fn node_phrase(&self, operation: &Operation, preposition: &str) -> String {
         let node = self.known_node(operation);
         node.map_or_else(String::new, |node| format!("{preposition}{node}"))
@@ -259,7 +264,7 @@ impl<'a> Records<'a> {
             .get_or_init(|| access::group_by_key(self.table))
     }
 
-    /// Returns the row of the first request of an operation.
+    /// Returns the row of the first request that the client sent for `operation`.
     pub fn request_row(&self, operation: &Operation) -> Option<usize> {
         let requests = self.requests.get_or_init(|| {
             let rows = self.table.rows.iter().enumerate().rev();
@@ -270,8 +275,9 @@ impl<'a> Records<'a> {
         requests.get(&invocation.index).copied()
     }
 
-    /// Returns the row of the message that `record` refers to. For an operation, this is its request, and a fault has
-    /// no row. The row serves as a tiebreaker when simultaneous events are sorted.
+    /// Returns the row of the message that `record` refers to. If `record` is an operation, returns the row of the
+    /// operation's request. If it is a fault, returns `None`. Callers use the row as a tiebreaker when they sort
+    /// simultaneous events.
     pub fn message_row(&self, record: Record) -> Option<usize> {
         match record {
             Record::Operation(index) => self.request_row(self.history.get(index)?),
@@ -304,7 +310,8 @@ pub(super) fn amount(operation: &Operation) -> i128 {
     operation.value.as_int().unwrap_or_default().into()
 }
 
-/// Converts a message timestamp to a time in the history. Times before the start of the history become zero.
+/// Converts a message timestamp to a time in the history. A negative timestamp, which lies before the start of the
+/// history, becomes zero.
 pub(super) fn to_history_time(micros: i64) -> Duration {
     Duration::from_micros(u64::try_from(micros).unwrap_or(0))
 }

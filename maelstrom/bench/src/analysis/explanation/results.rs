@@ -1,4 +1,4 @@
-//! Adds an explanation to the results of a run.
+//! Adds an `Explanation` of the failure to the results of a run. The explanation is stored in the field `diagnosis`.
 
 use super::{Explanation, Replay};
 use crate::check::Results;
@@ -6,10 +6,13 @@ use crate::history::History;
 use crate::trace::{MessageTable, StateLog};
 
 impl Results {
-    /// Derives an explanation of the failure from the run's records. An interrupted run gets an explanation only if its
-    /// history proves an anomaly.
+    /// Derives an explanation of the failure from the history and the messages. An interrupted run gets an explanation
+    /// only if its history proves an anomaly.
+    ///
+    /// Also records which client, such as `c3`, sent the requests of each process in the history.
     #[doc(hidden)]
     pub fn explain(&mut self, history: &History, messages: Option<&MessageTable>) {
+        // `uses_workload_findings` is false if the run was interrupted and the checker proved no anomaly.
         let explain = || Explanation::of(self, history, messages);
         self.diagnosis = self.uses_workload_findings().then(explain).flatten();
         let clients = messages
@@ -20,7 +23,9 @@ impl Results {
         self.set_client_names(clients.collect());
     }
 
-    /// Explains a deterministic run, and tests the cause by replaying the run. Does nothing if the run was interrupted.
+    /// Derives an explanation for a deterministic run, and replays the run to test each suspected cause of the failure.
+    /// Does nothing if the run was interrupted.
+    ///
     /// A later call to [`explain`](Results::explain) does not overwrite this explanation.
     #[doc(hidden)]
     pub fn explain_by_replay(
@@ -35,7 +40,7 @@ impl Results {
         }
     }
 
-    /// Adds the nodes' reported states to the explanation's picture. `states` must be sorted by time.
+    /// Annotates the explanation's diagram with the states that the nodes reported. `states` must be sorted by time.
     #[doc(hidden)]
     pub fn show_states(&mut self, states: &StateLog) {
         self.diagnosis = self

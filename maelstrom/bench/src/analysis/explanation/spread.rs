@@ -1,7 +1,7 @@
 //! Traces how a value spread from node to node, based on the messages that carry it.
 //!
-//! A row is the index of a message in the message table. An endpoint is the index of a client, node or service in that
-//! table.
+//! A `MessageTable` lists a run's messages and endpoints (clients, nodes and services). This module identifies a
+//! message by its *row*, which is its index in the table. It likewise identifies an endpoint by its index.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::values::ValueFields;
 /// The maximum number of hops that are listed in a description.
 const HOPS_MAX: usize = 6;
 
-/// The number of nodes that are named when a group is too large to list.
+/// The number of names that are kept when a long list of nodes is abbreviated.
 const NAMES_MAX: usize = 3;
 
 /// The first arrival of a value at a node.
@@ -20,22 +20,22 @@ const NAMES_MAX: usize = 3;
 pub struct Receipt {
     /// The time, in microseconds since the history began.
     pub at_us: i64,
-    /// The row of the message from another server, or `None` if a client sent the value.
+    /// The row of the message that brought the value from another node or a service. `None` if a client sent the value.
     pub row: Option<usize>,
 }
 
-/// The nodes that a value reached, and the undelivered messages that carried the value.
+/// Records which nodes a value reached, and which of the messages that carried it were never delivered.
 pub struct Spread<'a> {
     table: &'a MessageTable,
-    /// The first arrival at each node and service, by endpoint.
+    /// The value's first arrival at each node or service, keyed by endpoint index.
     pub received: BTreeMap<usize, Receipt>,
     /// The rows of the undelivered messages, in send order.
     pub missing: Vec<usize>,
 }
 
 impl<'a> ValueFields<'a> {
-    /// Returns how `value` spread, or `None` if no node received it from a client. `value` must be one of the values
-    /// that were passed to [`learn`](ValueFields::learn).
+    /// Returns how `value` spread, or `None` if no client delivered it to a node. `value` must be one of the values
+    /// that were passed to the constructor, [`learn`](ValueFields::learn).
     pub fn spread(&self, value: &str) -> Option<Spread<'a>> {
         Some(Spread::new(
             self.table,
@@ -46,8 +46,8 @@ impl<'a> ValueFields<'a> {
 }
 
 impl<'a> Spread<'a> {
-    /// Traces a value through `rows`, the messages that carry it. `origins` maps each node that received the value from
-    /// a client to the arrival time in microseconds.
+    /// Traces a value through the messages in `rows`, which all carry the value. `origins` lists the nodes that
+    /// received the value directly from a client, each with the arrival time in microseconds.
     fn new(table: &'a MessageTable, origins: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
         let from_clients = origins.iter().map(|(&node, &at_us)| (node, at_us, None));
         let from_servers = rows.iter().filter_map(|&row| {
@@ -69,8 +69,8 @@ impl<'a> Spread<'a> {
         }
     }
 
-    /// Returns the rows of the messages that brought the value to `endpoint`, starting at the node that received it
-    /// from a client. Returns `None` if the value did not reach `endpoint`.
+    /// Returns the rows of the chain of messages that brought the value to `endpoint`. The chain starts at a node that
+    /// received the value from a client. Returns `None` if the value did not reach `endpoint`.
     pub(crate) fn path_to(&self, endpoint: usize) -> Option<Vec<usize>> {
         let mut path = Vec::new();
         let mut current = endpoint;
@@ -82,14 +82,14 @@ impl<'a> Spread<'a> {
         Some(path)
     }
 
-    /// Returns the rows of the messages to `endpoint` that carried the value but did not arrive.
+    /// Returns the rows of the undelivered messages that were addressed to `endpoint`.
     pub(crate) fn undelivered_to(&self, endpoint: usize) -> Vec<usize> {
         let rows = self.missing.iter().copied();
         rows.filter(|&row| self.table.rows[row].dest == endpoint)
             .collect()
     }
 
-    /// Describes in one line how the value spread, and why it did not reach the remaining nodes. Returns `None` if the
+    /// Describes in one line which nodes the value reached, and why it did not reach the others. Returns `None` if the
     /// value reached every node.
     pub fn describe(&self, value: &str) -> Option<String> {
         let table = self.table;
@@ -130,7 +130,7 @@ impl<'a> Spread<'a> {
     }
 }
 
-/// Names a few nodes, and counts the others: `n0, n1, n2 and 21 other nodes`.
+/// Formats a list of nodes, and abbreviates it if it is long. An example is `n0, n1, n2 and 21 other nodes`.
 fn abbreviated_list(mut nodes: Vec<String>) -> String {
     if nodes.len() > NAMES_MAX + 1 {
         let others = nodes.split_off(NAMES_MAX).len();
@@ -139,7 +139,8 @@ fn abbreviated_list(mut nodes: Vec<String>) -> String {
     list(nodes)
 }
 
-/// Returns a clause that describes the failed attempts to send a value to a node.
+/// Returns a clause that explains why a value did not reach a node. `undelivered_rows` lists the messages that tried to
+/// bring the value to that node.
 pub(super) fn failed_attempts(table: &MessageTable, attempts: &[usize]) -> String {
     let Some(last) = attempts.last().map(|&row| &table.rows[row]) else {
         return "no node sent it there".to_owned();

@@ -1,5 +1,8 @@
-//! Annotates the picture of an anomaly with the states that the nodes reported about themselves during the run. Only
-//! states that help to explain the anomaly are shown.
+//! Annotates the picture of an anomaly with node states. Nodes report their own states during a run, and the picture
+//! shows only the states that help to explain the anomaly.
+//!
+//! The picture is a timeline with one *lane* (row) per node. A *mark* is a shape in the picture, such as the bar of an
+//! operation.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,15 +13,17 @@ use super::{Explanation, Picture, Shape, Timeline};
 use crate::trace::{LEADER_ROLES, NodeState, StateLog};
 
 impl Explanation {
-    /// Annotates the picture with the nodes' reported states. For a lost value, the annotation shows whether the node's
-    /// set contains the value. For a linearizability violation, it shows which node was the leader. `states` must be
-    /// sorted by time.
+    /// Annotates the picture with the nodes' reported states. `states` must be sorted by time.
+    ///
+    /// If a value is missing from a read of a set, the annotation shows whether the node that served the read had the
+    /// value. For a linearizability violation, the annotations show which node was the leader.
     pub fn with_states(self, states: &[NodeState]) -> Explanation {
         self.with_state_log(&StateLog::of(states))
     }
 
     pub(crate) fn with_state_log(mut self, states: &StateLog) -> Explanation {
         if let Picture::Timeline(timeline) = &mut self.picture {
+            // `clash` holds the indices of the two events that contradict each other.
             match (timeline.value.clone(), timeline.clash) {
                 (Some(value), Some((_, wrong_event))) => {
                     add_membership(timeline, states, wrong_event, &value)
@@ -31,7 +36,8 @@ impl Explanation {
     }
 }
 
-/// Annotates the operation of `event` to show whether the node's set contains `value`.
+/// Adds a label that shows whether a node's set contained `value` when an operation began on that node. `event` is the
+/// operation's index in the explanation's list of events.
 fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
@@ -43,8 +49,8 @@ fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, valu
     }
 }
 
-/// Annotates the last operation of each node with that node's role. Skips the annotation if there is exactly one leader
-/// and it served the last operation, because the roles then do not explain the anomaly.
+/// Annotates the last operation of each node with that node's role. Adds nothing if there is exactly one leader and
+/// that leader served the most recent operation. In that case, the roles do not explain the anomaly.
 fn add_roles(timeline: &mut Timeline, states: &StateLog) {
     let mut last_operation_by_lane: BTreeMap<usize, (Duration, usize)> = BTreeMap::new();
     for (mark_index, mark) in timeline.marks.iter().enumerate() {
@@ -73,13 +79,13 @@ fn add_roles(timeline: &mut Timeline, states: &StateLog) {
     }
 }
 
-/// Returns the last state that `node` reported up to time `at`.
+/// Returns the last state that `node` reported at or before time `at`.
 fn last_state(states: &StateLog, node: &str, at: Duration) -> Option<Json> {
     states.state_at(node, at.as_micros() as i64)
 }
 
-/// Describes whether a node's set contains `value`. A node reports its set in the field `has` of its state. Returns
-/// `None` if the state has no such list.
+/// Describes whether a node's set contains `value`. A node reports its set as a JSON array under the key `"has"`.
+/// Returns `None` if the state has no such array.
 fn describe_membership(reported_state: &Json, value: &str) -> Option<String> {
     let member: Json = serde_json::from_str(value).ok()?;
     let verb = if reported_state["has"].as_array()?.contains(&member) {
@@ -90,7 +96,7 @@ fn describe_membership(reported_state: &Json, value: &str) -> Option<String> {
     Some(format!("{verb} {value}"))
 }
 
-/// Formats the role and the term of a state, as in `leader, term 2`.
+/// Formats the role and the term in a reported state, as in `leader, term 2`.
 fn describe_role(reported_state: &Json) -> Option<String> {
     let role = reported_state["role"].as_str()?;
     let term = reported_state.get("term").filter(|term| !term.is_null());
@@ -103,7 +109,8 @@ mod tests {
     use crate::explanation::tests::{LOST_VALUE_HISTORY, explain_run};
     use crate::workload::{Broadcast, LinKv};
 
-    /// Returns the state annotations in the picture, each prefixed with its node.
+    /// Returns the state annotations in the picture, each prefixed with the name of its node. Each element of `states`
+    /// holds a time in microseconds, a node name, and a state in JSON.
     fn annotations(explanation: Explanation, states: &[(i64, &str, &str)]) -> Vec<String> {
         let states = states.iter().map(|&(at_us, node, state)| NodeState {
             at_us,
@@ -112,7 +119,7 @@ mod tests {
         });
         let explanation = explanation.with_states(&states.collect::<Vec<_>>());
         let Picture::Timeline(timeline) = explanation.picture else {
-            panic!("the nodes of this explanation have lanes");
+            panic!("expected the picture to be a timeline");
         };
         let labels = timeline.marks.iter().flat_map(|mark| {
             let states = mark.beside.iter();

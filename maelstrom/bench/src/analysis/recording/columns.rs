@@ -1,4 +1,5 @@
-//! Serializes messages and operations in a columnar format, which compresses well.
+//! Serializes a run's messages and operations for the HTML reports. The format is columnar, with one array per
+//! attribute, which compresses well. Each column has a one-letter key.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
@@ -13,19 +14,19 @@ use crate::net::Fate;
 use crate::text::shortened;
 use crate::trace::MessageRow;
 
-/// The maximum length of an operation's value, in characters.
+/// The maximum length, in characters, of the text that shows an operation's value.
 const MAX_VALUE_CHARS: usize = 160;
 
-/// The maximum value length, in characters, for operations that are evidence of an anomaly. This limit is higher so
-/// that users can search a long list for the relevant element.
+/// The higher length limit for operations that are evidence of an anomaly. Such an operation's value may be a long
+/// list, and users need to search that list for the element that matters.
 const MAX_EVIDENCE_CHARS: usize = 20_000;
 
 /// The messages as columns of numbers, which are computed lazily during serialization.
 pub struct MessageColumns<'a> {
     pub rows: &'a [MessageRow],
-    /// The position at which each endpoint (client, node or service) is displayed, indexed by endpoint.
+    /// For each endpoint (client, node or service), its position in the display order.
     pub positions: Vec<usize>,
-    /// The history index of each operation's invocation, in the same order as the operation columns.
+    /// The history index of each operation's invocation. The operations are in the same order as in `OperationColumns`.
     pub invocations: Vec<usize>,
 }
 
@@ -39,10 +40,10 @@ impl Serialize for MessageColumns<'_> {
                 .position(|candidate| *candidate == name)
                 .unwrap_or(0)
         };
-        // Each message's time in flight in microseconds, and the position in the operation columns of the operation
-        // that caused the message. Both are -1 if unknown.
+        // Each message's time in flight, in microseconds, or -1 if it is unknown.
         let durations =
             rows().map(|row| row.ended_us.map_or(-1, |ended_us| ended_us - row.sent_us));
+        // The operation that caused each message, as a row of `OperationColumns`, or -1 if it is unknown.
         let operation_rows = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
         let operation_rows = operation_rows.map(|row| row.map_or(-1, |row| row as i64));
         let mut columns = serializer.serialize_map(None)?;
@@ -62,20 +63,24 @@ impl Serialize for MessageColumns<'_> {
 /// An operation: its invocation, and its completion if there is one.
 type Pair<'a> = (&'a Operation, Option<&'a Operation>);
 
-/// The operations of a history as columns. They are computed lazily during serialization, because a large run has
-/// millions of values.
+/// The operations of a history as columns. The columns are computed lazily during serialization, because a large run
+/// has millions of values.
 pub struct OperationColumns<'a> {
     workload: &'a str,
     pairs: Vec<Pair<'a>>,
     functions: Vec<&'a str>,
+    /// The display position of each operation's client.
     clients: Vec<i64>,
     /// The history indices of the operations that are evidence of an anomaly.
     evidence_indices: BTreeSet<usize>,
 }
 
-/// Returns the operations of a history as columns, together with the table of function names that their column `f`
-/// refers to. `client_position` returns the display position of an operation's client. Operations in `evidence_indices`
-/// get a much higher limit on value length.
+/// Returns the operations of a history as columns. Also returns a list of the distinct function names, such as `read`.
+/// Column `f` holds indices into that list.
+///
+/// `client_position` returns the display position of an operation's client. `evidence_indices` holds the history
+/// indices of the operations that are evidence of an anomaly. The values of those operations get a much higher length
+/// limit.
 pub fn operation_columns<'a>(
     workload: &'a str,
     history: &'a History,
@@ -125,7 +130,8 @@ impl Serialize for OperationColumns<'_> {
         let mut columns = serializer.serialize_map(None)?;
         columns.serialize_entry("i", &Column(delta_encode(indices)))?;
         columns.serialize_entry("t", &Column(delta_encode(times)))?;
-        // Each operation's duration, in microseconds and in history entries. Both are -1 if it never completed.
+        // Column `l` is the time from invocation to completion, in microseconds. Column `e` is the completion's history
+        // index minus the invocation's. Both columns hold -1 for an operation that never completed.
         columns.serialize_entry("l", &completion_column(duration))?;
         columns.serialize_entry(
             "e",
@@ -165,6 +171,7 @@ fn micros(time: Duration) -> i64 {
     time.as_micros() as i64
 }
 
+/// Encodes an operation's outcome for column `o`. The code 3 means that the operation never completed.
 fn outcome_code(completion: Option<&Operation>) -> u8 {
     match completion.map(|completion| completion.kind) {
         Some(Kind::Ok) => 0,
@@ -174,7 +181,8 @@ fn outcome_code(completion: Option<&Operation>) -> u8 {
     }
 }
 
-/// Displays an operation's result, or its argument if it has no result, followed by any error.
+/// Displays an operation's result and then its error, if any. If the operation did not succeed, its argument takes the
+/// place of the result.
 struct OperationSummary<'a> {
     workload: &'a str,
     invocation: &'a Operation,
@@ -208,9 +216,10 @@ impl Display for OperationSummary<'_> {
     }
 }
 
-/// Returns the names of the message fates (delivered, dropped and so on). Column `f` of the messages holds indices into
-/// this list.
+/// Returns the names of all possible message *fates*, such as received or lost. Column `f` of `MessageColumns` holds
+/// indices into this list.
 pub(crate) fn fate_names() -> Vec<&'static str> {
+    // Duplication has its own column, `c`.
     let recorded_fates = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
     ["unknown"]
         .into_iter()

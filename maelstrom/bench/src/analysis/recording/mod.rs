@@ -1,8 +1,9 @@
-//! Converts a run to the format of the player, the web page that replays a run. The format consists of JSON columns of
-//! numbers, plus the message bodies.
+//! Converts a run to a *recording*. A web page called the *player* uses the recording to replay the run. A recording
+//! consists of the message bodies and a JSON object. That object stores the messages and operations in columnar form,
+//! as arrays of numbers.
 //!
-//! Eddy's reports embed the recording in compressed form. The book, this project's interactive tutorial, computes the
-//! recording in the browser.
+//! Eddy's reports embed the recording in compressed form. This project's interactive book computes the recording in the
+//! browser instead.
 
 mod columns;
 mod pack;
@@ -35,35 +36,39 @@ const MAX_MESSAGES: usize = 400_000;
 /// The maximum size of all message bodies together, in bytes before compression.
 const MAX_BODIES_BYTES: usize = 40 << 20;
 
-/// The maximum size of one body, in bytes. The limit is lower in a run with very many messages.
+/// The maximum size of one body, in bytes. In a run with very many messages, bodies are cut shorter than this.
 const MAX_BODY_BYTES: usize = 4000;
 
-/// The maximum number of log lines on the page. A Go solution that uses flooding logs about this many lines in an
-/// official broadcast test.
+/// The maximum number of node log lines on the page. For comparison, a flooding solution in Go logs about this many
+/// lines in an official broadcast test.
 const MAX_LOG_LINES: usize = 200_000;
 
 /// The maximum total size of the log lines, in bytes before compression.
 const MAX_LOG_BYTES: usize = 20 << 20;
 
-/// The maximum number of message body bytes to search for the fields in which nodes send each other the values of a
-/// set. The search must be fast, because the book repeats it after every command.
+/// `value_fields` searches at most this many bytes of message bodies. The search must be fast, because the book repeats
+/// it after every user command.
 const MAX_SEARCHED_BYTES: usize = 512 << 10;
 
 /// A recorded run. If the run has too many messages, only the messages around its first anomaly are kept.
 pub struct Recording<'a> {
     /// Everything except the message bodies.
     pub columns: Columns<'a>,
-    /// The body of each message, without line breaks and shortened if it is very long.
+    /// The body of each message. Line breaks are replaced with spaces, and very long bodies are truncated.
     pub bodies: Vec<Cow<'a, str>>,
 }
 
-/// A run's recording without the message bodies. Serialization is streamed, because a large run has millions of values.
+/// A run's recording without the message bodies. A large run has millions of values, so this struct is serialized
+/// directly, without building a JSON tree first.
 #[derive(Serialize)]
 pub struct Columns<'a> {
     workload: &'a str,
     endpoints: Vec<&'a str>,
+    /// Whether each endpoint is a node, a service or a client, as a numeric code.
     roles: Vec<u8>,
+    /// The names of the message types.
     kinds: &'a [String],
+    /// The names of the outcomes that a message can have, such as delivered or dropped.
     fates: Vec<&'static str>,
     #[serde(rename = "m")]
     messages: MessageColumns<'a>,
@@ -75,7 +80,7 @@ pub struct Columns<'a> {
     findings: Vec<Json>,
     /// The nodes whose log files are stored next to the page.
     logs: Vec<String>,
-    /// The names of the fields in which nodes send each other the values of a set.
+    /// The message fields that carry set elements between nodes. Only the `broadcast` and `g-set` workloads have them.
     #[serde(rename = "valueFields", skip_serializing_if = "BTreeSet::is_empty")]
     value_fields: BTreeSet<String>,
     /// The number of messages that were omitted from the page.
@@ -84,7 +89,8 @@ pub struct Columns<'a> {
     end: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
     states: Option<Vec<Box<RawValue>>>,
-    /// The log lines. Each has a time, the ID of the next message, a node and a text.
+    /// The nodes' log lines. Each entry is an array: the time, the ID of the first message sent after the line, the
+    /// node, and the text.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     lines: Vec<Json>,
     /// Whether some log lines were omitted from the page.
@@ -93,8 +99,8 @@ pub struct Columns<'a> {
 }
 
 impl<'a> Recording<'a> {
-    /// Builds the recording of a run. The explanation, if there is one, is listed as the first anomaly. `findings` are
-    /// the other anomalies, with the most important first.
+    /// Builds the recording of a run. `explanation` describes one anomaly in detail, and the recording lists that
+    /// anomaly first. `findings` holds the other anomalies, starting with the most important.
     pub fn new(
         workload: &'a str,
         history: &'a History,
@@ -133,7 +139,8 @@ impl<'a> Recording<'a> {
         for (position, &endpoint) in display_order.iter().enumerate() {
             positions[endpoint] = position;
         }
-        // The first message of an operation is sent by its client.
+        // An operation's client is the sender of its first message. Iterate in reverse, so that the first message is
+        // the one that remains in the map.
         let operation_and_sender =
             |row: &MessageRow| Some((row.operation?, positions[row.src] as i64));
         let clients: foldhash::HashMap<usize, i64> =
@@ -200,8 +207,8 @@ impl<'a> Recording<'a> {
         ]
     }
 
-    /// Adds the log lines, starting at the first message on the page, up to the size limits. `nodes_with_files` names
-    /// the nodes whose log files are stored next to the page.
+    /// Adds the nodes' log lines. Skips the lines that precede the page's first message, and stops at the size limits.
+    /// `nodes_with_files` names the nodes whose log files are stored next to the page.
     pub fn with_log(mut self, log: &Log, nodes_with_files: Vec<String>) -> Recording<'a> {
         self.columns.logs = nodes_with_files;
         let first_message_id = self.columns.messages.rows.first().map_or(0, |row| row.id);
@@ -221,8 +228,8 @@ impl<'a> Recording<'a> {
         self
     }
 
-    /// Adds the states that the nodes reported about themselves, in the row format of `states.jsonl`, with the same
-    /// total size limit as the bodies.
+    /// Adds the nodes' reports of their own state. Each report has the format of a line in `states.jsonl`. The total
+    /// size of the reports is limited to `MAX_BODIES_BYTES`.
     pub fn with_states(mut self, states: &StateLog) -> Recording<'a> {
         let mut bytes = 0;
         let is_within_limit = |report: &&StateReport| {
@@ -246,7 +253,7 @@ impl<'a> Recording<'a> {
     }
 }
 
-/// Returns the names of the fields in which nodes send each other the values of a set.
+/// Returns the names of the message fields that carry set elements between nodes.
 fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
     if !["broadcast", "g-set"].contains(&workload) {
         return BTreeSet::new();
@@ -258,13 +265,15 @@ fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
     };
     let end = table.rows.iter().take_while(is_within_limit).count();
     ValueFields::for_set_workload(table, end).map_or_else(BTreeSet::new, |mut fields| {
+        // A *sighting* is a read that returns an element that was added on another node. Some message must have
+        // delivered that element. Keep only the fields that account for such deliveries.
         fields.retain_confirmed_fields(&fields.sightings(end));
         fields.field_names()
     })
 }
 
-/// Returns the range of rows to show. If there are too many rows, the range is centered on `focus_us`, or covers the
-/// end of the run if `focus_us` is `None`.
+/// Returns the range of message rows to show. If there are too many rows, the range is centered on the time `focus_us`.
+/// Without a focus, it covers the end of the run.
 fn visible_rows(rows: &[MessageRow], focus_us: Option<i64>) -> Range<usize> {
     if rows.len() <= MAX_MESSAGES {
         return 0..rows.len();
@@ -299,7 +308,8 @@ fn event_json(event: &Event) -> Json {
     json!({ "time": event.at.as_micros() as i64, "text": event.text, (name): number })
 }
 
-/// Returns a fault as JSON for the page. For a partition, this includes the blocked senders of each receiver.
+/// Returns a fault as JSON for the page. For a partition, the JSON also maps each node to the senders that it cannot
+/// hear.
 fn fault_json_with_blocked_links(fault: &FaultInterval) -> Json {
     let mut fields = fault_to_json(fault);
     if !fault.blocked.is_empty() {
@@ -308,7 +318,7 @@ fn fault_json_with_blocked_links(fault: &FaultInterval) -> Json {
     fields
 }
 
-/// The data for a run's timeline page, serialized with the field names that its scripts expect.
+/// The data for a run's timeline page. The serialized field names are the ones that the page's scripts expect.
 #[derive(Serialize)]
 pub struct Timeline<'a> {
     /// The operations.
@@ -321,9 +331,10 @@ pub struct Timeline<'a> {
     pub faults: Vec<Json>,
     /// The history indices of the operations that are involved in anomalies.
     pub anomalies: &'a [usize],
-    /// The name of each outcome that an operation can have, indexed by the outcome code in `operations`.
+    /// The names of the possible outcomes of an operation. The outcome codes in `operations` are indices into this
+    /// array.
     pub outcomes: [&'static str; 4],
-    /// Whether the report includes a messages page.
+    /// Whether the report also has a page that shows the messages.
     pub messages: bool,
     /// The node to which each process sent its requests.
     pub nodes: &'a BTreeMap<u64, &'a str>,

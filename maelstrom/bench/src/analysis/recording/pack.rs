@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::Serialize;
 
-/// Compresses the output of `write` with gzip, and encodes it as base64.
+/// Compresses the output of `write` with gzip, and encodes the result as base64.
 fn compress_and_encode(
     write: impl FnOnce(&mut BufWriter<GzEncoder<Vec<u8>>>) -> io::Result<()>,
 ) -> String {
@@ -18,12 +18,12 @@ fn compress_and_encode(
     base64(&gzip_bytes.expect("writing to memory cannot fail"))
 }
 
-/// Serializes data as JSON, then compresses and encodes it.
+/// Serializes data as JSON, then compresses and base64-encodes the JSON.
 pub(crate) fn pack_json(data: &impl Serialize) -> String {
     compress_and_encode(|out| Ok(serde_json::to_writer(out, data)?))
 }
 
-/// Joins lines with newlines, then compresses and encodes them.
+/// Joins lines with newlines, then compresses and base64-encodes the text.
 pub(crate) fn pack_lines(lines: &[Cow<'_, str>]) -> String {
     compress_and_encode(|out| {
         for (i, line) in lines.iter().enumerate() {

@@ -1,24 +1,26 @@
-//! Recommends the lesson step that addresses the largest cost in a run's traffic. A lesson improves the solution of a
-//! workload in named steps, such as `star` or `batches`. A cost is the number of messages that are spent on one
-//! purpose, such as acknowledgements.
+//! Recommends how to improve a solution, based on the messages that it sent during a run.
+//!
+//! A workload's *lesson* is a tutorial that improves a solution in named *steps*, such as `star` or `batches`. This
+//! module usually recommends the step that reduces the run's largest *cost*. A cost is the number of messages that
+//! serve one purpose, such as acknowledging other messages.
 
 use serde::Serialize;
 
 use super::{Path, Traffic, ValueStats};
 
-/// A cost is reported if it accounts for at least this fraction of all messages. Our final broadcast solution stays
-/// below this threshold, and every earlier step of the lesson exceeds it.
+/// A cost is reported if it accounts for at least this fraction of all messages. In the last step of the broadcast
+/// lesson, all costs are below this threshold. Every earlier step has a cost above it.
 const REPORTED_SHARE_MIN: f64 = 0.25;
 
 /// Messages count as batched if they carry at least this many values on average.
 const BATCHED_VALUES_MIN: f64 = 2.0;
 
-/// The rate, in values per second, below which batching does not pay off. A batch every 200 ms would hold fewer than
-/// two values.
+/// The minimum rate at which batching pays off, in values per second. At a lower rate, a node would collect fewer than
+/// two values in a typical batching interval (200 ms).
 const BATCHABLE_RATE_MIN: f64 = 10.0;
 
-/// A wait at one node counts as deliberate, rather than as a scheduling delay, if it takes at least this fraction of
-/// the path's total time.
+/// A value may wait at a node because the node deliberately holds it back, or merely because of a scheduling delay. A
+/// wait counts as deliberate if it takes at least this fraction of the value's total travel time.
 const DELIBERATE_WAIT_SHARE_MIN: f64 = 0.1;
 
 /// The number of hops in the longest path through a star topology, in which all nodes connect to one hub.
@@ -29,7 +31,7 @@ const STAR_HOPS: usize = 2;
 pub struct Advice {
     /// The problem that the run shows.
     pub finding: String,
-    /// What to do about it.
+    /// How to fix the problem.
     pub remedy: String,
     /// The step's name, as passed to `--strategy`.
     pub step: &'static str,
@@ -45,9 +47,9 @@ impl Advice {
     }
 }
 
-/// Returns the step of the workload's lesson that addresses the largest cost, or `None` if no cost stands out.
+/// Returns the most useful step of the workload's lesson, or `None` if the run shows no clear problem.
 ///
-/// `max_latency_ms` is the test's limit for the maximum latency, if it has one.
+/// `max_latency_ms` is the highest latency that the test allows, or `None` if there is no limit.
 pub fn advise(traffic: &Traffic, workload: &str, max_latency_ms: Option<f64>) -> Option<Advice> {
     match workload {
         "broadcast" => broadcast_advice(traffic, max_latency_ms),
@@ -62,22 +64,25 @@ fn format_percent(share: f64) -> String {
     format!("{:.0}%", 100.0 * share)
 }
 
-/// Returns advice for a broadcast run. Problems are reported in this order of priority: lost values, a topology that
-/// cannot meet the latency limit, too many messages, and any other avoidable latency.
+/// Returns advice about the most important problem of a broadcast run. From most to least important, the problems are
+/// lost values, a poor topology, other wasted messages, and other avoidable latency.
 fn broadcast_advice(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
     if traffic.dropped > 0 {
-        // If messages were dropped, the costs are distorted by retries, probes and rerouting, so give advice only about
-        // lost values. A node that retries and still loses values has a bug that no step of the lesson addresses.
+        // Nodes react to dropped messages by retrying, probing their peers and rerouting. That traffic distorts the
+        // costs, so look only for lost values. Give no advice if the nodes lose values despite retrying, because no
+        // step of the lesson addresses such a bug.
         let stats = traffic.values.as_ref()?;
         return (stats.incomplete > 0 && !stats.has_retries)
             .then(|| lost_value_advice(traffic, stats));
     }
     let Some(stats) = &traffic.values else {
+        // There are no statistics on the values, so the replies are the only known cost.
         return piggyback_advice(traffic.share(traffic.replies));
     };
     let slowest_path = stats.slowest.as_ref();
     let hop_count_advice = || long_path_advice(slowest_path?, max_latency_ms?);
     match largest_waste_advice(traffic, stats) {
+        // The step `star` fixes the topology, so it takes priority.
         Some(waste_advice) if waste_advice.step == "star" => Some(waste_advice),
         waste_advice => hop_count_advice()
             .or_else(|| per_hop_wait_advice(slowest_path?))
@@ -98,6 +103,7 @@ fn lost_value_advice(traffic: &Traffic, stats: &ValueStats) -> Advice {
     )
 }
 
+/// Recommends a star topology if the value on `path` would reach the latency limit even without waiting at any node.
 fn long_path_advice(path: &Path, limit_ms: f64) -> Option<Advice> {
     (path.hops.len() > STAR_HOPS && path.network_ms() >= limit_ms).then(|| {
         let finding = format!(
@@ -110,6 +116,8 @@ fn long_path_advice(path: &Path, limit_ms: f64) -> Option<Advice> {
     })
 }
 
+/// Recommends a star topology if `path` has many hops, and the value spends more time waiting at nodes than in the
+/// network.
 fn per_hop_wait_advice(path: &Path) -> Option<Advice> {
     (path.hops.len() > STAR_HOPS && path.waiting_ms() > path.network_ms()).then(|| {
         let finding = format!(
@@ -123,6 +131,7 @@ fn per_hop_wait_advice(path: &Path) -> Option<Advice> {
     })
 }
 
+/// Returns the advice for the largest cost, or `None` if all costs are below `REPORTED_SHARE_MIN`.
 fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> {
     let costs = &stats.costs;
     let share = |messages: f64| messages / traffic.messages as f64;
@@ -146,12 +155,14 @@ fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice>
         "Send a batch only when a value is waiting for that neighbor.",
     );
     let is_busy = stats.per_second >= BATCHABLE_RATE_MIN;
-    // Report empty messages only in a busy run. With few values, heartbeats make up much of the traffic of any design.
+    // Each candidate pairs a cost with the advice that reduces it. Messages without values are a candidate only in a
+    // busy run. If clients add few values, heartbeats make up much of the traffic even in a good design.
     let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty_message_advice)));
     let is_batched = stats.per_message() >= BATCHED_VALUES_MIN;
     if is_batched && traffic.share(traffic.needless_retries) < REPORTED_SHARE_MIN / 2.0 {
-        // Batches with few needless retries suggest periodic gossip, which has no retry timeout to tune. Count only
-        // batches that have no new value, because adding old values to a useful batch costs no extra message.
+        // The nodes send batches and rarely retry needlessly, so they probably gossip periodically. They then have no
+        // retry timeout to tune. Count only the batches that consist entirely of resent values, because any other batch
+        // would have been sent anyway.
         let finding = describe_cost(
             costs.fully_resent,
             "batches whose values the same sender has all delivered before",
@@ -162,8 +173,8 @@ fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice>
         candidates.push((costs.resent, resend_advice));
     }
     if is_batched {
-        // Count redundant links rather than duplicate values. A batch is sent even if the receiver already has some of
-        // its values, so only removing links saves messages.
+        // A batch is sent even if the receiver already has some of its values, so avoiding duplicates would save no
+        // messages. Only removing links would help. Count the messages on the links that a spanning tree does not need.
         candidates.push((costs.on_redundant_links, redundant_link_advice(stats)));
     } else {
         let finding = describe_cost(
@@ -220,8 +231,8 @@ fn batching_advice(stats: &ValueStats) -> Advice {
         stats.per_second
     );
     let mut remedy = "Collect values for a short time and send them in one batch.".to_owned();
-    // A value must cross one link for each other node. `tree_links` counts each edge of a spanning tree in both
-    // directions, so the number of other nodes is `tree_links / 2`.
+    // Each value must reach all other nodes, so it crosses at least as many links as a spanning tree has edges.
+    // `tree_links` counts each edge twice, once per direction.
     let rate_per_link =
         stats.per_second * (stats.tree_links / 2) as f64 / stats.links.max(1) as f64;
     if stats.links > stats.tree_links && rate_per_link < BATCHABLE_RATE_MIN {
@@ -241,6 +252,7 @@ fn batching_advice(stats: &ValueStats) -> Advice {
     Advice::new("batches", finding, &remedy)
 }
 
+/// Recommends piggybacking if `share`, the fraction of messages that are only acknowledgements, is large enough.
 fn piggyback_advice(share: f64) -> Option<Advice> {
     (share >= REPORTED_SHARE_MIN).then(|| {
         Advice::new(
@@ -254,6 +266,7 @@ fn piggyback_advice(share: f64) -> Option<Advice> {
     })
 }
 
+/// Recommends synchronizing the nodes' batches if two or more nodes on `path` deliberately hold the value back.
 fn repeated_wait_advice(path: &Path) -> Option<Advice> {
     let total_ms = path.waiting_ms() + path.network_ms();
     let wait_count = path
@@ -272,8 +285,9 @@ fn repeated_wait_advice(path: &Path) -> Option<Advice> {
     })
 }
 
-/// Describes the load on the key-value services. Returns `None` if the load is low: operations average less than one
-/// service request (two messages), or the services account for less than half of the messages.
+/// Describes the load on the key-value services, or returns `None` if the load is low. The load is high if two
+/// conditions hold: at least half of all messages involve a service, and the average operation makes at least one
+/// service request (two messages).
 fn describe_service_load(traffic: &Traffic) -> Option<String> {
     let per_op = traffic.per_op(traffic.with_services);
     let share = traffic.share(traffic.with_services);
@@ -312,8 +326,8 @@ fn kafka_advice(traffic: &Traffic) -> Option<Advice> {
 
 fn register_advice(traffic: &Traffic) -> Option<Advice> {
     let per_op = traffic.per_op(traffic.messages - traffic.with_services);
-    // Most transactions contain a write. A node that replicates each write set separately therefore exceeds 0.5
-    // messages per transaction, even without acknowledgements.
+    // More than half of the transactions contain a write and must be replicated. Without batching, the nodes therefore
+    // send more than 0.5 messages per transaction, even if they send no acknowledgements.
     (per_op >= 0.5).then(|| {
         Advice::new(
             "rounds",

@@ -1,4 +1,4 @@
-//! Breaks down the messages between servers, using only what can be measured without knowing the nodes' protocol.
+//! Computes statistics about the messages between servers. The statistics need no knowledge of the nodes' protocol.
 
 mod advice;
 mod net_journal;
@@ -19,7 +19,8 @@ pub use advice::{Advice, advise};
 pub use net_journal::{NET_JOURNAL, read_net_journal};
 pub use spread::{Hop, Path, Untraceable, ValueStats};
 
-/// The messages between servers in one run. As in Maelstrom, the servers are the nodes and the key-value services.
+/// Statistics about the messages between servers in one run. As in Maelstrom, the servers are the nodes and the
+/// key-value services.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Traffic {
@@ -35,11 +36,12 @@ pub struct Traffic {
     pub types: Vec<TypeCount>,
     /// The number of replies.
     pub replies: usize,
-    /// The number of error replies, such as for a failed compare-and-set.
+    /// The number of error replies, such as the reply to a failed compare-and-set.
     pub errors: usize,
-    /// The number of messages that repeat an unanswered request.
+    /// The number of retries. A retry is a message that repeats an unanswered request.
     pub retries: usize,
-    /// The number of retries for which neither the earlier attempt nor its reply was dropped.
+    /// The number of unnecessary retries. A retry is unnecessary if the network dropped neither the previous attempt
+    /// nor the reply to that attempt.
     pub needless_retries: usize,
     /// The number of messages that the network dropped.
     pub dropped: usize,
@@ -47,16 +49,17 @@ pub struct Traffic {
     pub with_services: usize,
     /// The node that sent and received the most messages.
     pub busiest: Option<NodeCount>,
-    /// How the clients' values spread, in the workloads that add values to a set.
+    /// Statistics on how values propagated between nodes. Only set workloads (`broadcast` and `g-set`) have these
+    /// statistics.
     pub values: Option<ValueStats>,
-    /// Why the values could not be traced, if this is a set workload and tracing failed.
+    /// If this is a set workload but the values could not be traced through the messages, this field gives the reason.
     pub untraceable: Option<Untraceable>,
 }
 
 /// The number and size of the messages of one type.
 #[derive(Debug, Serialize)]
 pub struct TypeCount {
-    /// The message type, followed by the service if one is involved: `read (seq-kv)`.
+    /// The message type. If a service is involved, its name follows in parentheses, as in `read (seq-kv)`.
     pub name: String,
     /// The number of messages.
     pub messages: usize,
@@ -71,7 +74,7 @@ pub struct NodeCount {
     pub node: String,
     /// The number of messages that the node sent or received.
     pub messages: usize,
-    /// For comparison, the mean of `messages` over all nodes of the cluster.
+    /// The mean number of messages per node in the whole cluster, for comparison.
     pub mean: f64,
 }
 
@@ -150,6 +153,8 @@ fn body_fields(table: &MessageTable, row: &MessageRow) -> Map<String, Json> {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }
 
+/// Returns whether the network dropped a message. A message that was still in flight at the end of the run has no
+/// `fate`, and does not count as dropped.
 fn is_dropped(row: &MessageRow) -> bool {
     row.received_us.is_none() && row.fate.is_some()
 }
@@ -184,11 +189,11 @@ fn count_by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCoun
     types
 }
 
-/// Returns the earlier attempt of each retry. A message is a retry if it has the same sender, receiver and content as
-/// an earlier request that is still unanswered.
+/// Finds all retries, and returns the request that each retry repeats. A message is a retry if it has the same sender,
+/// receiver and content as an earlier request that is still unanswered.
 ///
-/// Message types that never get a reply are excluded, because a heartbeat is not a retry. Requests to services are also
-/// excluded, because two operations often read the same key at once.
+/// Message types that never get a reply are excluded, so that repeated heartbeats do not count as retries. Requests to
+/// services are also excluded, because two separate operations often send identical reads at the same time.
 fn retried_requests<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a MessageRow> {
     let mut kind_gets_replies = vec![false; table.kinds.len()];
     for Message { row, .. } in messages {

@@ -1,4 +1,4 @@
-//! Measures how the values that clients add to a set spread from node to node.
+//! Measures how values spread from node to node after clients add them to a replicated set.
 
 use foldhash::{HashMap, HashSet};
 use serde::Serialize;
@@ -18,7 +18,7 @@ pub enum Untraceable {
     NotInMessages,
 }
 
-/// Statistics on how the clients' values spread.
+/// Statistics on the propagation of the values that clients added.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct ValueStats {
@@ -29,7 +29,7 @@ pub struct ValueStats {
     /// The number of values that did not reach every node. A value has reached a node if the node received it or
     /// returned it in a read.
     pub incomplete: usize,
-    /// The number of messages that arrived with at least one value.
+    /// The number of delivered messages that carried at least one value.
     pub carriers: usize,
     /// The number of times that a value arrived at a node.
     pub deliveries: usize,
@@ -39,11 +39,11 @@ pub struct ValueStats {
     pub resent: usize,
     /// The number of links over which values arrived. Each direction between two nodes is a link.
     pub links: usize,
-    /// The number of links in a spanning tree of the cluster, again counting both directions.
+    /// The number of links in a spanning tree of the cluster. Each edge of the tree counts as two links.
     pub tree_links: usize,
-    /// The path of the value that took longest to reach its last node.
+    /// The path along which a value took the longest to reach a node.
     pub slowest: Option<Path>,
-    /// Whether any node resent a dropped value over the same link.
+    /// Whether any node resent a value over the same link after the network had dropped it.
     #[serde(skip)]
     pub(super) has_retries: bool,
     /// The breakdown of the messages by purpose.
@@ -51,14 +51,18 @@ pub struct ValueStats {
     pub(super) costs: Costs,
 }
 
-/// The delivered messages, broken down by purpose. A message with `n` values adds `1 / n` to the category of each
-/// value. A message is useful if its values are new to the receiver, and wasted otherwise. A reply to a wasted message
-/// counts toward the same category as that message. Replies to useful messages are counted separately.
+/// The number of delivered messages in each category.
+///
+/// Each value in a message is classified separately, so a message with `n` values adds `1 / n` to the category of each
+/// value. A value is *useful* if it is new to the receiver, and *wasted* otherwise.
+///
+/// An *empty reply* is a reply that carries no value. An empty reply to a wasted message is added to the category of
+/// that message. Empty replies to useful messages are counted in `acknowledgements` instead.
 #[derive(Debug, Default)]
 pub(super) struct Costs {
     /// Messages with values that were new to the receiver.
     pub useful: f64,
-    /// All replies that carry no value.
+    /// All empty replies, regardless of their category.
     pub empty_replies: f64,
     /// The empty replies to useful messages.
     pub acknowledgements: f64,
@@ -70,14 +74,14 @@ pub(super) struct Costs {
     pub resent: f64,
     /// Messages in which every value had already come from the same node. These messages are also counted in `resent`.
     pub fully_resent: f64,
-    /// Messages without any value.
+    /// Messages that carry no value and are not replies, plus the empty replies to them.
     pub empty: f64,
-    /// Messages with values on links that a spanning tree would not need. The tree is assumed to keep the busiest
-    /// links.
+    /// Messages that carried values over a redundant link. The busiest links are assumed to form a spanning tree, and
+    /// all other links are redundant.
     pub on_redundant_links: f64,
 }
 
-/// The path of a value, starting at the node that received it from a client.
+/// The route that a value took through the cluster. It starts at the node that received the value from a client.
 #[derive(Debug, Serialize)]
 pub struct Path {
     /// The value.
@@ -112,7 +116,8 @@ impl Path {
     }
 }
 
-/// When a node first received a value, and in which message. `message` is `None` if the value came from a client.
+/// A node's first receipt of a value: the time, and the message that carried the value. `message` is `None` if the
+/// value came from a client.
 #[derive(Clone, Copy)]
 struct Receipt<'a> {
     at_us: i64,
@@ -123,7 +128,8 @@ struct Receipt<'a> {
 type Receipts<'a> = HashMap<(usize, i64), Receipt<'a>>;
 
 impl ValueStats {
-    /// Traces the values through the messages. Returns `None` if the workload has no values or nothing was sent.
+    /// Traces the values through the messages. Returns `None` if the workload is not broadcast or g-set, or if there
+    /// are no values or no messages.
     pub(super) fn from_messages(
         table: &MessageTable,
         messages: &[Message<'_>],
@@ -177,7 +183,7 @@ impl ValueStats {
         Ok(Some(stats))
     }
 
-    /// Replays the messages in arrival order, and classifies each one.
+    /// Classifies the messages in arrival order, and adds each node's first receipt of a value to `receipts`.
     fn classify_deliveries<'a>(
         messages: &[Message<'a>],
         values: &[Vec<i64>],
@@ -242,15 +248,15 @@ impl ValueStats {
         stats
     }
 
-    /// Returns the mean number of values per message, among messages with at least one value.
+    /// Returns the mean number of values per message. Messages without values are not counted.
     pub fn per_message(&self) -> f64 {
         self.deliveries as f64 / self.carriers.max(1) as f64
     }
 }
 
 impl Costs {
-    /// Spreads the empty replies evenly over the remaining messages. An exact attribution is not possible, because many
-    /// replies do not identify their request.
+    /// Adds the empty replies to the categories, assuming that all categories are equally likely to get a reply. An
+    /// exact attribution is not possible, because many replies do not identify their request.
     fn distribute_replies(&mut self, replies: f64) {
         let requests = self.useful + self.duplicates + self.resent + self.empty;
         let per_request = replies / requests.max(1.0);
@@ -269,7 +275,7 @@ impl Costs {
     }
 }
 
-/// Returns whether any node resent a dropped value over the same link.
+/// Returns whether any node resent a value over the same link after the network had dropped it.
 fn has_retries(messages: &[Message<'_>], values_by_message: &[Vec<i64>]) -> bool {
     let mut dropped_deliveries = HashSet::default();
     messages
@@ -285,8 +291,8 @@ fn has_retries(messages: &[Message<'_>], values_by_message: &[Vec<i64>]) -> bool
         })
 }
 
-/// Traces a value back from a node to its origin. Returns `None` if some node sent the value before any recorded
-/// message delivered it to that node.
+/// Traces a value back from a node to its origin. Returns `None` if the path has a gap: a node forwarded the value, but
+/// no recorded message had delivered the value to that node.
 fn trace_path(
     table: &MessageTable,
     receipts: &Receipts<'_>,

@@ -1,5 +1,13 @@
-//! Tests the traffic statistics and the resulting advice on small synthetic runs. Advice names a step of the workload's
-//! lesson, such as `star` (use a star topology) or `rounds` (piggyback acknowledgements).
+//! Uses small synthetic runs to test the traffic statistics and the advice that is derived from them.
+//!
+//! Each workload has a lesson that develops a solution in named *steps*. The advice recommends one of those steps. For
+//! the broadcast workload, the advice can be:
+//!
+//! - `retry`: retry a message until it is acknowledged.
+//! - `star`: use a star topology.
+//! - `batches`: send several values in one message.
+//! - `rounds`: piggyback acknowledgments on other messages.
+//! - `timed`: time the batches so that a value waits at only one node.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -7,6 +15,7 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 
+/// The network latency between two nodes.
 const HOP_MS: i64 = 100;
 const VALUE_COUNT: i64 = 40;
 
@@ -47,11 +56,13 @@ impl LogBuilder {
         self.send(at_ms + HOP_MS, [dest, src], reply, Some(HOP_MS));
     }
 
+    /// Logs a client's request to broadcast `value`.
     fn add(&mut self, at_ms: i64, node: &str, value: i64) {
         let body = json!({ "type": "broadcast", "message": value });
         self.send(at_ms, ["c1", node], body, Some(0));
     }
 
+    /// Logs a node's reply to a client's read.
     fn read(&mut self, at_ms: i64, node: &str, values: impl Iterator<Item = i64>) {
         let body = json!({ "type": "read_ok", "messages": values.collect::<Vec<_>>() });
         self.send(at_ms, [node, "c1"], body, Some(0));
@@ -63,8 +74,8 @@ impl LogBuilder {
     }
 }
 
-/// Simulates flooding. A client sends n0 a value every 20 ms. Each node immediately forwards a new value over its other
-/// links. `body` builds the message body for a value.
+/// Simulates flooding. Every 20 ms, a client sends a value to n0. When a node receives a new value, it immediately
+/// forwards the value to all of its neighbors except the sender. `body` builds the message body for a value.
 fn simulate_flooding(links: &[(usize, usize)], body: impl Fn(i64) -> Json) -> LogBuilder {
     let mut log = LogBuilder::default();
     let name = |node: usize| format!("n{node}");
@@ -102,6 +113,7 @@ const LINE_TOPOLOGY: [(usize, usize); 3] = [(0, 1), (1, 2), (2, 3)];
 fn mesh_flooding_gets_star_advice() {
     let mesh = [(0, 1), (0, 2), (0, 3), (1, 2), (1, 3), (2, 3)];
     let traffic = simulate_flooding(&mesh, gossip_body).traffic("broadcast");
+    // Each of the 40 values is delivered 9 times, and 6 of those deliveries are duplicates. Each delivery gets a reply.
     assert_eq!((traffic.messages, traffic.replies), (720, 360));
     let stats = traffic.values.as_ref().unwrap();
     assert_eq!(
@@ -136,6 +148,7 @@ fn values_are_found_in_any_plain_encoding() {
         let traffic = simulate_flooding(&LINE_TOPOLOGY, encoding).traffic("broadcast");
         let stats = traffic.values.unwrap();
         let counts = (stats.deliveries, stats.duplicates + stats.resent);
+        // Each of the 40 values crosses each of the 3 links once.
         assert_eq!(counts, (120, 0), "{}", encoding(8));
     }
 }
@@ -151,8 +164,8 @@ fn encoded_values_are_reported_as_untraceable() {
     assert!(traffic.values.is_none());
 }
 
-/// Simulates batching. A client sends n1 a value every 20 ms. The values travel in batches through n0 to n2.
-/// `first_value` maps the index of a batch to the first value in that batch.
+/// Simulates batching. Every 20 ms, a client sends a value to n1. The values travel in batches from n1 through n0 to
+/// n2. `first_value` maps the index of a batch to the first value in that batch.
 fn simulate_batches(first_value: impl Fn(i64) -> i64, is_acknowledged: bool) -> Traffic {
     let mut log = LogBuilder::default();
     for batch in 0..VALUE_COUNT / 10 {
@@ -186,6 +199,7 @@ fn batched_run_gets_advice_on_remaining_waste() {
     );
 }
 
+/// Every batch starts at value 0, so it repeats all earlier values. These repeats must not be mistaken for retries.
 #[test]
 fn full_state_gossip_gets_no_retry_advice() {
     assert_eq!(
@@ -198,8 +212,9 @@ fn full_state_gossip_gets_no_retry_advice() {
     );
 }
 
-/// Simulates rounds of batches. In each round, a client sends two values to each of five nodes. Given a node and the
-/// first value of the round, `batches_of` returns the `(receiver, batch)` pairs that the node sends.
+/// Simulates rounds of batches. In each round, each of five nodes gets two values from a client.
+/// `batches_of(node, first_value)` returns the `(receiver, batch)` pairs that `node` sends in the round that starts
+/// with `first_value`.
 fn simulate_rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Traffic {
     let mut log = LogBuilder::default();
     let name = |node: i64| format!("n{node}");
@@ -240,7 +255,8 @@ fn star_with_duplicate_values_gets_no_star_advice() {
         0 => (1..5)
             .map(|dest| (dest, (first_value..first_value + 10).collect()))
             .collect(),
-        // A leaf sends the hub's last batch back to the hub, together with its own new values.
+        // Each of n1 to n4 sends its new values to n0. It also repeats the values that it received from n0 in the
+        // previous round.
         _ => {
             let previous_batch = (first_value - 10).max(0)..first_value;
             let previous_batch = previous_batch.filter(|value| value % 10 / 2 != node);
@@ -253,6 +269,7 @@ fn star_with_duplicate_values_gets_no_star_advice() {
         }
     });
     let stats = traffic.values.as_ref().unwrap();
+    // There is at least one duplicate for every two useful deliveries.
     assert!(2 * stats.duplicates >= stats.deliveries - stats.duplicates);
     let advice = advise(&traffic, "broadcast", None).unwrap();
     assert_eq!(advice.step, "rounds");
@@ -287,10 +304,12 @@ fn only_unanswered_requests_count_as_retried() {
     let mut log = LogBuilder::default();
     let endpoints = ["n0", "n1"];
     log.send(0, endpoints, gossip_body(1), None);
-    // Send a retry after the loss, then a premature retry, then a new request after the reply.
+    // The request above is lost, so the message at 1000 ms is a retry. The message at 1150 ms is a needless retry,
+    // because a reply is already on its way. The message at 2000 ms follows the reply, so it is a new request.
     for at_ms in [1000, 1150, 2000] {
         log.call(at_ms, endpoints, gossip_body(1));
     }
+    // Heartbeats never get a reply, so the second heartbeat does not count as a retry.
     for at_ms in [0, 10] {
         log.send(
             at_ms,

@@ -1,4 +1,8 @@
-//! Finds the values that clients added to a set, and the messages that carry them.
+//! Finds the values that clients added to a set, and the messages that carry those values.
+//!
+//! A *sighting* occurs when a node returns a value in a read, although no client sent that value to the node. The node
+//! must then have learned the value from another server. A sighting is *explained* if a recorded message had delivered
+//! the value to the node.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +13,11 @@ use super::spread::Untraceable;
 use crate::trace::MessageTable;
 use crate::values::{Sightings, ValueFields};
 
-/// A sighting is a value that a node returned in a read but did not get from a client. At least this fraction of the
-/// sightings must be explained by a recorded message that delivered the value to the node. If fewer are explained, the
-/// nodes must also be sending values in another form, such as ranges.
+/// The minimum fraction of sightings that must be explained. If fewer are explained, the nodes must also be sending
+/// values in a form that cannot be traced, such as ranges.
 const EXPLAINED_FRACTION_MIN: f64 = 0.99;
 
-/// The node that received a value from a client, and the arrival time.
+/// Where and when a value entered the cluster: the node that received the value from a client, and the time of arrival.
 #[derive(Clone, Copy)]
 pub(super) struct Origin {
     pub node: usize,
@@ -27,12 +30,12 @@ pub(super) struct TracedValues {
     pub origins: BTreeMap<i64, Origin>,
     /// The values in each message, in ascending order.
     pub values_by_message: Vec<Vec<i64>>,
-    /// The time of the first sighting in microseconds, keyed by node and value.
+    /// For each node and value, the time of the first sighting, in microseconds.
     sightings: HashMap<(usize, i64), i64>,
 }
 
 impl TracedValues {
-    /// Finds the values in the messages between servers. Returns `None` if clients added none.
+    /// Finds the values in each message between servers. Returns `Ok(None)` if the clients added no values.
     pub fn from_messages(
         table: &MessageTable,
         messages: &[Message<'_>],
@@ -51,6 +54,7 @@ impl TracedValues {
             return Ok(None);
         }
         let sightings = fields.sightings(table.rows.len());
+        // Keep only the message fields that really carry values, according to the sightings.
         fields.retain_confirmed_fields(&sightings);
         let values_in_message = |message: &Message<'_>| {
             let mut values: Vec<i64> = fields
@@ -72,7 +76,7 @@ impl TracedValues {
         Ok(Some(values))
     }
 
-    /// Returns whether `node` returned `value` in a read without having received the value from a client.
+    /// Returns whether there was a sighting of `value` on `node`.
     pub fn was_read_on(&self, node: usize, value: i64) -> bool {
         self.sightings.contains_key(&(node, value))
     }

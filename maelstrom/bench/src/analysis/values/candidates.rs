@@ -1,22 +1,26 @@
-//! Lists the candidate values in a message: the numbers, strings or key-value pairs that might have come from a client.
-//! Each candidate comes with the path of its field.
+//! Lists the *candidates* in a message. A candidate is a value that might have come from a client. If the workload
+//! stores a set, every number or string is a candidate. If it stores keys and values, every possible key-value pair is
+//! a candidate.
 //!
-//! In a path, `.name` is a field of an object, `[]` is any element of a list, and `{}` is any key of an object.
+//! Each candidate is encoded as text, and comes with a *path* that locates it in the message. In a path, `.name` is a
+//! field of an object, `[]` is any element of a list, and `{}` is any key of an object. A `Field` is a message type
+//! together with a path.
 
 use serde_json::Value as Json;
 
 use super::encoding::{SEPARATOR, append_text, scalar_text};
 use super::{Field, ValueFields, ValueKind};
 
-/// The maximum length of an array that is treated as a tuple, such as the key-value write `["w", 3, 7]`.
+/// The maximum length of a list that is treated as a tuple. An example of a tuple is the write `["w", 3, 7]`.
 const TUPLE_LEN_MAX: usize = 5;
 
-/// A callback that takes a field's path and a value in that field. Both are borrowed to avoid allocations, because a
-/// run's messages hold millions of values.
+/// A callback that takes a candidate's path and its text. Both are borrowed to avoid allocations, because the messages
+/// of one run can hold millions of values.
 type Visitor<'a> = &'a mut dyn FnMut(&str, &str);
 
 impl ValueFields<'_> {
-    /// Returns each candidate value in message `row` for which `is_wanted` is true, together with its field.
+    /// Returns the field and the text of each candidate that `is_wanted` accepts. `row` is the message's index in the
+    /// table.
     pub(super) fn candidate_values(
         &self,
         row: usize,
@@ -32,7 +36,7 @@ impl ValueFields<'_> {
         values
     }
 
-    /// Calls `visit` for every candidate value nested in `value`, which is located at `path`.
+    /// Calls `visit` for every candidate inside `value`. `path` is the location of `value` in its message.
     fn visit_candidates(&self, value: &Json, path: &str, visit: Visitor<'_>) {
         let is_set = self.value_kind == ValueKind::Elements;
         if !is_set {
@@ -44,8 +48,8 @@ impl ValueFields<'_> {
                     if is_set {
                         visit(&format!("{path}{{}}"), name);
                     }
-                    // If a map's keys are client values or node names, replace them with `*` in the path, so that all
-                    // entries of the map count as one field.
+                    // Some objects are maps whose keys are clients' values or node names. Replace such a key with `*`
+                    // in the path, so that all entries of the map share one path.
                     let is_key = self.client_values.contains_key(name)
                         || self.table.endpoints.contains(name);
                     let segment = if is_key { "*" } else { name };
@@ -76,7 +80,8 @@ impl ValueFields<'_> {
     }
 }
 
-/// Calls `visit` for every pair of children of `value` that could be a key and its value.
+/// Calls `visit` for every possible key-value pair among the direct children of `json`. Any child can be the pair's
+/// value. The key is either a sibling of that child, or the child's field name.
 fn visit_entries(value: &Json, path: &str, visit: Visitor<'_>) {
     let children: Vec<(String, &Json)> = match value {
         Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
@@ -95,7 +100,7 @@ fn visit_entries(value: &Json, path: &str, visit: Visitor<'_>) {
         let key_from_field_name = value
             .is_object()
             .then(|| (format!("{path}{{}}"), name.clone()));
-        // Treat each element of a list as a separate value.
+        // If the child is a list, pair the key with each of its elements.
         let values = child
             .as_array()
             .map_or(std::slice::from_ref(*child), Vec::as_slice);

@@ -1,5 +1,5 @@
-//! Encodes set elements and key-value entries as strings, so that a value from a client can be recognized anywhere in a
-//! message.
+//! Encodes set elements and key-value entries as strings. By comparing these strings, the analysis can recognize a
+//! client's value in any field of a message between nodes.
 
 use serde_json::Value as Json;
 
@@ -8,21 +8,21 @@ use crate::edn::Value;
 /// Separates the key of an entry from its value.
 pub(super) const SEPARATOR: char = '\n';
 
-/// Encodes a key-value entry for [`ValueFields`](super::ValueFields). Returns `None` unless both the key and the value
-/// are numbers or strings.
+/// Encodes a key-value entry in the form that [`ValueFields`](super::ValueFields) searches for. The key and the value
+/// must each be a number or a string. Otherwise the result is `None`.
 pub fn entry(key: &Value, value: &Value) -> Option<String> {
     let [key, value] = [key, value].map(|part| scalar_text(&part.to_plain_json()));
     Some(format!("{}{SEPARATOR}{}", key?, value?))
 }
 
-/// Encodes a set element for [`ValueFields`](super::ValueFields). Returns `None` unless the element is a number or a
-/// string.
+/// Encodes a set element in the form that [`ValueFields`](super::ValueFields) searches for. The element must be a
+/// number or a string. Otherwise the result is `None`.
 pub fn element(value: &Value) -> Option<String> {
     scalar_text(&value.to_plain_json())
 }
 
-/// Converts a number or a string to text. The number `7` and the string `"7"` give the same text, because a number
-/// becomes a string when it is used as the key of a JSON object.
+/// Converts a number or a string to text, and returns `None` for any other value. The number `7` and the string `"7"`
+/// give the same text, because a node that uses a number as a JSON object key must write it as a string.
 pub(super) fn scalar_text(value: &Json) -> Option<String> {
     let mut text = String::new();
     append_text(value, &mut text).then_some(text)

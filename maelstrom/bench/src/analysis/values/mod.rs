@@ -1,15 +1,18 @@
-//! Finds client-supplied values in the messages of an unknown protocol. Explanations, `eddy traffic` and the player
-//! (the web page that replays a run) use this module.
+//! Searches the messages of an unknown protocol for *client values*, such as the elements that clients add to a set.
+//! Three features use this module: explanations of failures, `eddy traffic`, and the web page that replays a run.
 //!
-//! The same number may be a value in one field and a counter or a duration in another, so each field is tested against
-//! the recorded messages. A field is **trusted** to hold values if every node that sent a value in it had already
-//! received that value, from a client or in another message.
+//! The same number may be a client value in one field, and a counter or a duration in another field. This module
+//! therefore tests each field against the recorded messages. A node can send a client value only after it has received
+//! that value, from the client or from another node. A field is **trusted** if its contents always obey this rule.
+//! Otherwise the field is **refuted**.
 //!
-//! Explanations use all trusted fields, because they must not overlook a message. Traffic counts must not include false
-//! positives, so module [`reads`] keeps only the fields that are confirmed by client reads.
+//! Explanations use all trusted fields, because they must not overlook a message. `eddy traffic` must not count false
+//! positives, so it applies the stricter test in module [`reads`].
 //!
-//! To **trace** a value is to record all of its occurrences in the messages between servers. Besides the values that
-//! the caller requests, a few other client values are traced in order to test the fields.
+//! To **trace** a value is to record all of its occurrences in the messages between servers. The caller chooses the
+//! values to trace, and this module traces a few more in order to test the fields.
+//!
+//! All messages of a run are in a `MessageTable`. A **row** is the index of a message in that table.
 
 mod candidates;
 mod encoding;
@@ -25,19 +28,19 @@ pub use encoding::{element, entry};
 pub(super) use reads::{Sightings, is_reply};
 use requests::{Origins, client_values};
 
-/// The number of messages per message type that are sampled to inspect the contents of a field.
+/// The maximum number of messages of each type that are sampled to see what their fields contain.
 const SAMPLED_MESSAGES: usize = 40;
 
-/// The number of extra client values that are used to discover candidate fields, in case the requested values do not
-/// reveal them.
+/// The number of client values to trace in addition to the caller's values. The extra values can reveal fields in which
+/// the caller's values never occur.
 const REFERENCE_VALUES: usize = 6;
 
-/// The number of values that are traced in a set workload in order to find all value fields. With this sample size, a
-/// field that carries 5% of the values is found with a probability of 96%.
+/// The number of elements that `for_set_workload` samples and traces. If a field carries 5% of all elements, a sample
+/// of this size reveals the field with a probability of 96%.
 const SET_SAMPLE_SIZE: usize = 64;
 
-/// The maximum number of probes. A probe is a value that is sampled from a candidate field, and traced to test whether
-/// that field can be trusted.
+/// The maximum number of probes. A probe is a value that is taken from a field and then traced, to test whether the
+/// field can be trusted.
 const PROBES_MAX: usize = 24;
 
 /// The kind of value to trace through the messages.
@@ -45,34 +48,34 @@ const PROBES_MAX: usize = 24;
 pub enum ValueKind {
     /// The elements of a set: a number or a string in any field.
     Elements,
-    /// The entries of a store: a key and its value side by side.
+    /// The entries of a key-value store: a key and a value that occur next to each other in a message.
     Entries,
 }
 
-/// A field of a message type: the index of the type, and the path to the field, such as `.seen[]`.
+/// A field of a message type. The pair holds the index of the message type and the field's path, such as `.seen[]`. In
+/// a path, `[]` stands for any element of a list, and `{}` for any key of an object.
 type Field = (usize, String);
 
-/// For each value, the message table rows and the fields in which it occurs, in send order.
+/// Maps each value to its occurrences, in send order. An occurrence is a row and a field.
 type Occurrences = BTreeMap<String, Vec<(usize, Field)>>;
 
-/// The message fields that hold values, and where the traced values occur in messages between servers.
+/// The message fields that hold client values, together with the occurrences of the traced values.
 pub struct ValueFields<'a> {
     value_kind: ValueKind,
     pub(super) table: &'a MessageTable,
-    /// Every value that clients sent, as text.
+    /// Maps the text of each client value to its origins: the nodes that received the value directly from a client.
     client_values: BTreeMap<String, Origins>,
-    /// The rows and fields in which the traced values occur, in send order.
     occurrences: Occurrences,
     /// The values for which all occurrences have been recorded.
     traced_values: BTreeSet<String>,
     trusted_fields: BTreeSet<Field>,
-    /// Whether the servers exchanged no messages at all.
+    /// Whether the servers never sent each other a message.
     has_no_server_messages: bool,
 }
 
 impl<'a> ValueFields<'a> {
-    /// Finds the fields that hold values, and the occurrences of `values` in them. Returns `None` if a message body was
-    /// truncated, because the missing part could contain any value.
+    /// Finds the fields that hold client values, and traces `values`. Returns `None` if a message body was truncated,
+    /// because the missing part could contain any value.
     pub fn learn(
         history: &History,
         table: &'a MessageTable,
@@ -83,8 +86,8 @@ impl<'a> ValueFields<'a> {
         ValueFields::infer_from_prefix(table, table.rows.len(), value_kind, client_values, values)
     }
 
-    /// Finds the fields that hold set elements in the rows before `end`, without using a history. Returns `None` in the
-    /// same case as [`learn`](ValueFields::learn).
+    /// Like [`learn`](ValueFields::learn), but traces a sample of the set elements and needs no history. Considers only
+    /// the rows before `end`.
     pub(super) fn for_set_workload(table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
         let client_values = client_values(&History::default(), table, ValueKind::Elements, end);
         let step = client_values.len().div_ceil(SET_SAMPLE_SIZE).max(1);
@@ -92,6 +95,7 @@ impl<'a> ValueFields<'a> {
         ValueFields::infer_from_prefix(table, end, ValueKind::Elements, client_values, &sample)
     }
 
+    /// Finds the trusted fields and traces `values`. Considers only the rows before `end`.
     fn infer_from_prefix(
         table: &'a MessageTable,
         end: usize,
@@ -129,28 +133,28 @@ impl<'a> ValueFields<'a> {
         Some(fields)
     }
 
-    /// Returns whether a value's absence from the messages is meaningful. That is the case if at least one field is
-    /// known to hold values, or if the servers exchanged no messages.
+    /// Returns whether finding no occurrence of a value proves that the servers never sent the value. That is the case
+    /// if at least one field is trusted, or if the servers exchanged no messages at all.
     pub fn can_prove_absence(&self) -> bool {
         !self.trusted_fields.is_empty() || self.has_no_server_messages
     }
 
-    /// Returns the requested values, and the values that were traced to test the fields.
+    /// Returns all traced values: the caller's values, and the extra values that test the fields.
     pub(super) fn traced_values(&self) -> impl Iterator<Item = &String> {
         self.traced_values.iter()
     }
 
-    /// Returns the nodes that received `value` from a client, each with the arrival time.
+    /// Returns the nodes that received `value` directly from a client, and when each node received it.
     pub(super) fn origins(&self, value: &str) -> Option<&Origins> {
         self.client_values.get(value)
     }
 
-    /// Returns every value that clients sent, with the nodes that received it.
+    /// Returns every value that clients sent, together with the nodes that they sent it to.
     pub(super) fn client_values(&self) -> &BTreeMap<String, Origins> {
         &self.client_values
     }
 
-    /// Returns the values carried by the server-to-server message at `row`.
+    /// Returns the client values in the trusted fields of the message at `row`.
     pub(super) fn values_in_message(&self, row: usize) -> impl Iterator<Item = String> {
         self.candidate_values(row, |text| self.client_values.contains_key(text))
             .into_iter()
@@ -158,7 +162,7 @@ impl<'a> ValueFields<'a> {
             .map(|(_, text)| text)
     }
 
-    /// Returns the innermost names of the fields that hold values, such as `seen` for `.batches[].seen[]`.
+    /// Returns the innermost name in the path of each trusted field, such as `seen` for `.batches[].seen[]`.
     pub(super) fn field_names(&self) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
         for (_, path) in self
@@ -169,6 +173,8 @@ impl<'a> ValueFields<'a> {
             let mut segments = path
                 .rsplit('.')
                 .map(|segment| segment.trim_end_matches("[]"));
+            // A numeric segment is a position in a tuple, not a name. The segment `*` stands for a map key, which may
+            // be the name of any node.
             match segments.find(|segment| segment.parse::<usize>().is_err()) {
                 Some("*") => names.extend(self.table.endpoints.iter().cloned()),
                 name => names.extend(name.map(str::to_owned)),
@@ -188,7 +194,7 @@ impl<'a> ValueFields<'a> {
         rows
     }
 
-    /// Returns the rows and trusted fields in which `text` occurs.
+    /// Returns the row and the field of each occurrence of `text` in a trusted field.
     fn trusted_occurrences(&self, text: &str) -> impl Iterator<Item = (usize, &Field)> {
         let occurrences = self.occurrences.get(text).into_iter().flatten();
         let trusted = occurrences.filter(|(_, field)| self.trusted_fields.contains(field));
@@ -201,6 +207,8 @@ impl<'a> ValueFields<'a> {
         let mut occurrences = Occurrences::new();
         for &row in server_rows {
             let body = self.table.body(&self.table.rows[row]);
+            // Parse the body only if a substring search finds one of the texts. The text of a key-value entry has two
+            // parts, which are searched for separately.
             let may_contain = |text: &String| text.split(SEPARATOR).all(|part| body.contains(part));
             if texts.iter().any(may_contain) {
                 for (field, text) in self.candidate_values(row, |text| wanted_texts.contains(text))
@@ -212,8 +220,8 @@ impl<'a> ValueFields<'a> {
         occurrences
     }
 
-    /// Samples the contents of `fields`. Returns some of the sampled values for use as probes, and the refuted fields.
-    /// A field is refuted if it holds a value that no client sent.
+    /// Inspects `fields` in a sample of the messages. Returns the probes (some of the values found) and the refuted
+    /// fields. Here, a field is refuted if it holds a value that no client sent.
     fn sample_fields(
         &self,
         server_rows: &[usize],
@@ -239,8 +247,8 @@ impl<'a> ValueFields<'a> {
         (probes, refuted_fields)
     }
 
-    /// Finds a field that must be removed from `trusted_fields`, because a node sent a value in that field before it
-    /// had received the value.
+    /// Looks for a field that must be removed from `trusted_fields`. Here, a field is refuted if a node used it to send
+    /// a value that the node had not yet received.
     fn find_refuted_field(&self) -> Option<Field> {
         let rows = &self.table.rows;
         for text in self.occurrences.keys() {
@@ -263,7 +271,6 @@ impl<'a> ValueFields<'a> {
     }
 }
 
-/// Returns the fields in which values occur.
 fn fields_of(occurrences: &Occurrences) -> BTreeSet<Field> {
     let entries = occurrences.values().flatten();
     entries.map(|(_, field)| field.clone()).collect()
@@ -274,8 +281,11 @@ mod tests {
     use super::*;
     use eddy_judge::notation::history;
 
-    /// Client 5 sends 7 to `n0` at 1 ms, and client 6 sends 8 to `n1` at 3 ms.
+    /// The operations that correspond to `REQUESTS`.
     const OPERATIONS: &str = "0 invoke add 7\n1 invoke add 8";
+    /// Client `c5` sends 7 to `n0` at 1 ms, and client `c6` sends 8 to `n1` at 3 ms. In this log format, a long line
+    /// records that a message was sent, and a `[time, message ID]` line records its delivery. Times are in
+    /// microseconds.
     const REQUESTS: [&str; 4] = [
         r#"[1000,0,"c5","n0",0,{"type":"add","element":7,"msg_id":1}]"#,
         "[1000,0]",
@@ -283,7 +293,7 @@ mod tests {
         "[3000,1]",
     ];
 
-    /// Returns the paths of the trusted fields, and the rows that carry `traced_value`.
+    /// Appends `log` to `REQUESTS`. Returns the paths of the trusted fields, and the rows that carry `traced_value`.
     fn trusted_paths_and_rows(
         operations: &str,
         log: &[&str],

@@ -1,10 +1,11 @@
-//! Uses the clients' reads of a set to confirm which fields carry values.
+//! Uses the clients' reads to confirm which message fields carry the values of a replicated set.
 //!
-//! A field that holds a counter can be mistaken for a field that carries set values, if every count happens to equal a
-//! value that clients have sent. Reads tell the two apart. If a read on one node returns a value that was added on
-//! another node, some message must have delivered that value. Such a read is called a **sighting**. A field accounts
-//! for a sighting if it delivered the value to the node before the read. A field is confirmed if it is needed to
-//! account for the sightings.
+//! A field that holds a counter can look as if it carries set values, because every count may happen to equal a value
+//! that a client added. Reads tell the two kinds of field apart.
+//!
+//! If a read on one node returns a value that was added on another node, some message must have delivered that value.
+//! Such a read is called a **sighting**. A field *accounts for* a sighting if it delivered the value to the node before
+//! the read. A field is *confirmed* if it is needed to account for the sightings.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,12 +16,14 @@ use super::encoding::scalar_text;
 use super::{Field, ValueFields};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-/// The time of the first sighting in microseconds, keyed by value and then by the endpoint index of the node.
+/// Maps each value to the nodes on which it was sighted. Each node's endpoint index maps to the time of the first
+/// sighting, in microseconds.
 pub(in crate::analysis) type Sightings = BTreeMap<String, BTreeMap<usize, i64>>;
 
 /// Returns whether a message is a reply.
 pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> bool {
-    // Many nodes acknowledge without `in_reply_to`, with a type such as `gossip_ok` or `ack`.
+    // Many nodes omit `in_reply_to` from their acknowledgements, so also recognize message types such as `gossip_ok`
+    // and `ack`.
     let last_word = table.kinds[row.kind]
         .rsplit(['_', '-'])
         .next()
@@ -29,7 +32,7 @@ pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> b
 }
 
 impl ValueFields<'_> {
-    /// Returns the sightings in the first `end` rows of the message table.
+    /// Returns the sightings in the rows `..end` of the message table.
     pub(in crate::analysis) fn sightings(&self, end: usize) -> Sightings {
         let table = self.table;
         let mut sightings = Sightings::new();
@@ -65,14 +68,15 @@ impl ValueFields<'_> {
         if sightings.is_empty() {
             return;
         }
-        // For each field, the sightings that it accounts for, each with the arrival time of the first message that
-        // delivered the value.
+        // Maps each field to the sightings that it accounts for. A sighting is identified by its value and node, and
+        // maps to the arrival time of the first message that delivered the value.
         let mut sightings_by_field: BTreeMap<&Field, BTreeMap<(&str, usize), i64>> =
             BTreeMap::new();
         let mut values_by_field: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
         for value in &self.traced_values {
             for (row, field) in self.trusted_occurrences(value) {
                 let message = &self.table.rows[row];
+                // `field.1` is the field's path, such as `.seen[]`. A bracket or brace indicates a list or an object.
                 if field.1.contains(['[', '{']) && !is_reply(self.table, message) {
                     values_by_field.entry(field).or_default().insert(value);
                 }
@@ -91,10 +95,10 @@ impl ValueFields<'_> {
                 }
             }
         }
-        // Anti-entropy (periodically resending known values) delivers new values only after a message loss, so a field
-        // that is used for it may account for no sighting. Such a field is still confirmed if it eventually holds most
-        // of the values, which is not true of a list of counters. Replies are excluded, because they list values only
-        // to acknowledge them.
+        // Some nodes periodically resend the values that they know (anti-entropy). These messages deliver a new value
+        // only after a message loss, so their field may account for no sighting. Confirm such a field anyway if it
+        // eventually carries most of the values. A list of counters does not meet that condition. Replies were skipped
+        // above, because they list values only to acknowledge them.
         let mut confirmed_fields: BTreeSet<Field> = values_by_field
             .into_iter()
             .filter(|(_, values)| 2 * values.len() > self.traced_values.len())

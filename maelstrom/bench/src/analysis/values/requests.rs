@@ -1,4 +1,4 @@
-//! Finds the values that clients sent, and the nodes that received them.
+//! Finds the values that clients sent, and the nodes that received each value.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,11 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-/// The nodes that received a value from a client, each with the arrival time in microseconds.
+/// The nodes that received a value from a client. Maps each node's endpoint index to the earliest arrival time, in
+/// microseconds.
 pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
 
-/// Returns the set elements that a request adds, or the key-value entries that it writes, encoded as strings.
+/// Returns the values that a request stores, encoded as strings. Each value is a set element or a key-value entry.
 fn added_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
     let (f, value) = (&*request.f, &request.value);
     let written_entry = |micro_op: &Value| match micro_op.as_seq()? {
@@ -32,8 +33,8 @@ fn added_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
     single_value.into_iter().collect()
 }
 
-/// Returns the element that a client's request adds to a set. This is the fallback for messages that are not linked to
-/// an operation.
+/// Returns the set element that a client's request adds, based on the body of the message. This is needed if the
+/// message is not linked to an operation in the history.
 fn element_added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
     let field = match &*table.kinds[row.kind] {
         "broadcast" => "message",
@@ -43,8 +44,8 @@ fn element_added_by_message(table: &MessageTable, row: &MessageRow) -> Option<St
     scalar_text(table.data(row).get(field)?)
 }
 
-/// Returns the values that clients sent in the first `end` rows of the message table, with the nodes that received
-/// them.
+/// Maps each value that a client sent to the nodes that received it. Considers only the rows `..end` of the message
+/// table.
 pub(super) fn client_values(
     history: &History,
     table: &MessageTable,

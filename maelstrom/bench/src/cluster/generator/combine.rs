@@ -1,6 +1,7 @@
 //! Combinators that build workloads from streams and generators.
 //!
-//! A stream produces operations, and a generator also chooses a thread and a start time for each operation.
+//! A *stream* only produces operations. A *generator* produces operations too, but it also chooses a thread and a start
+//! time for each operation.
 
 use std::time::Duration;
 
@@ -10,7 +11,8 @@ use super::{Generator, Invocation, Next, Stream, Turn};
 use crate::history::Operation;
 use crate::seed::ChaCha8Rng;
 
-/// Samples each operation from one of several streams, chosen with a probability proportional to its weight.
+/// Mixes several weighted streams. Each operation comes from a random stream, and a stream's probability is
+/// proportional to its weight.
 ///
 /// ```
 /// use eddy_bench::edn::Value;
@@ -60,9 +62,9 @@ impl Stream for Mix {
     }
 }
 
-/// Skips the operations of a stream that do not satisfy a condition.
+/// Filters a stream, keeping only the operations that satisfy a condition.
 ///
-/// Sampling repeats until an operation satisfies the condition, so the stream must contain such operations.
+/// The filter keeps sampling until an operation satisfies the condition. It loops forever if no operation does.
 ///
 /// ```
 /// use eddy_bench::generator::{Filter, Invocation, Stream};
@@ -145,7 +147,7 @@ impl<G: Generator> Generator for Limit<G> {
     }
 }
 
-/// Ends a generator after a given duration, counted from the first poll.
+/// Ends a generator after a given duration. The duration starts with the first call to `next`.
 ///
 /// ```
 /// use std::time::Duration;
@@ -201,7 +203,7 @@ impl<G: Generator> Generator for For<G> {
 /// use eddy_bench::generator::{AnyThread, Invocation, Limit, OncePerThread, Stagger, Then};
 /// use eddy_bench::seed::ChaCha8Rng;
 ///
-/// // Every thread invokes one read, and then fifty `add` operations follow.
+/// // First one read per thread, and then fifty `add` operations.
 /// let read = OncePerThread::new(Invocation::new("read", Value::Nil));
 /// let add = |_: &mut ChaCha8Rng| Invocation::new("add", 1);
 /// let load = Then::new(read, Limit::new(50, Stagger::new(5.0, AnyThread(add))));
@@ -251,8 +253,8 @@ mod tests {
         move |_: &mut ChaCha8Rng| Invocation::new(f, 0)
     }
 
-    /// Runs a generator until `end`. Returns each operation's function and start time in whole seconds, and whether the
-    /// generator finished.
+    /// Runs a generator until `end`. Returns the operations, and whether the generator finished. Each operation is a
+    /// pair of its function name and its start time in whole seconds.
     fn run(mut generator: impl Generator, end: Duration) -> (Vec<(String, u64)>, bool) {
         let mut threads = Threads::new(1);
         let mut rng = Seed(1).stream("generator");

@@ -5,11 +5,12 @@ use crate::history::{Kind, Operation};
 
 /// Sends one request to every node. A request that does not succeed is retried, up to a maximum number of attempts.
 ///
-/// Thread *i* talks to node *i* modulo the number of nodes, so there must be a thread for each node.
+/// The request for node *i* is sent by client thread *i*, which is assigned to that node. There must therefore be at
+/// least as many threads as nodes.
 pub struct EachNode {
     /// The request for each node, and the number of attempts left.
     requests: Vec<(Invocation, u32)>,
-    /// The nodes that are waiting for a first attempt or a retry.
+    /// The nodes whose request still has to be sent or retried.
     pending_nodes: Vec<usize>,
 }
 

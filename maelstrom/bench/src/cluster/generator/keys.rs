@@ -4,12 +4,12 @@ use rand::{Rng, RngExt};
 
 use crate::seed::ChaCha8Rng;
 
-/// A fixed number of active keys. Each key is written a bounded number of times, and then a fresh key takes its slot.
-/// The distribution over slots is exponential: the last slot has a probability of about ½, the second-to-last ¼, and so
-/// on.
+/// A fixed number of slots, each of which holds an active key. After a key has been written a maximum number of times,
+/// a fresh key takes its slot. Slots are sampled with exponential weights: the last slot has a probability of about ½,
+/// the second-to-last about ¼, and so on.
 #[derive(Clone, Debug)]
 pub struct KeyPool {
-    /// The key in each slot, and the last value written to it.
+    /// The contents of each slot, as `(key, last value written to the key)`. The value is 0 before the first write.
     slots: Vec<(u64, u64)>,
     next_key: u64,
     max_writes: u64,
@@ -18,9 +18,9 @@ pub struct KeyPool {
 /// A read of a key, or a write to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Read this key.
+    /// A read. The field is the key.
     Read(u64),
-    /// Write a value. The fields are the key and the value. The values written to each key are 1, 2, 3 and so on.
+    /// A write. The fields are the key and the value. The values written to each key are 1, 2, 3 and so on.
     Write(u64, u64),
 }
 
@@ -47,9 +47,10 @@ impl KeyPool {
         }
     }
 
-    /// Samples a read or a write, each with probability ½. If a write picks a key that has no writes left, a fresh key
-    /// replaces that key and the access is sampled again. Reads are therefore slightly more frequent than writes, and
-    /// the first operation on a fresh key is equally likely to be a read or a write.
+    /// Samples a key, and then chooses between a read and a write with equal probability. If the choice is a write but
+    /// the key has no writes left, a fresh key replaces that key and sampling starts over. Only writes are discarded in
+    /// this way, so reads are slightly more frequent than writes. The first operation on a fresh key is equally likely
+    /// to be a read or a write.
     pub fn draw(&mut self, rng: &mut ChaCha8Rng) -> Access {
         loop {
             let slot = self.sample_slot(rng);
@@ -66,8 +67,8 @@ impl KeyPool {
         }
     }
 
-    /// Samples slot *i* of *n* with probability 2^*i* / (2^*n* - 1). The distance from the last slot is geometrically
-    /// distributed, and a distance beyond the first slot is resampled.
+    /// Samples a slot. With *n* slots, slot *i* has probability 2^*i* / (2^*n* - 1). The slot's distance from the last
+    /// slot follows a geometric distribution. If a sampled distance is out of range, the method tries again.
     fn sample_slot(&self, rng: &mut ChaCha8Rng) -> usize {
         let last_slot = self.slots.len() - 1;
         loop {

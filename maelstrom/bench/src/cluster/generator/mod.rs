@@ -1,12 +1,14 @@
 //! Generators, which decide which operation is invoked next, by which thread, and when.
 //!
-//! The runner polls a [`Generator`] whenever something changes. The generator returns an operation that is due, a time
-//! at which to poll again, or [`Next::Done`]. The runner reports completions through [`Generator::observe`]. A
-//! [`Stream`] is simpler: it only produces operations, without choosing threads or times.
+//! The test runner polls a [`Generator`] whenever something changes. The generator responds with a due operation, with
+//! a request to wait, or with [`Next::Done`]. The runner reports completed operations through [`Generator::observe`]. A
+//! [`Stream`] is simpler than a generator: it only produces operations, without choosing threads or times.
 //!
-//! Workloads compose these parts. A stream ([`Mix`], [`Filter`], or a closure) is assigned to threads ([`AnyThread`],
-//! [`EachThread`]), spaced out in time ([`Stagger`]), and bounded or sequenced ([`Limit`], [`For`], [`Then`],
-//! [`OncePerThread`]).
+//! A workload builds its generator from these parts:
+//! - A stream produces the operations: [`Mix`], [`Filter`], or a closure.
+//! - [`AnyThread`] or [`EachThread`] assigns the operations to threads.
+//! - [`Stagger`] spaces the operations out in time.
+//! - [`Limit`], [`For`], [`Then`] and [`OncePerThread`] limit generators or run them in sequence.
 
 mod combine;
 mod each_node;
@@ -54,7 +56,7 @@ impl Invocation {
         }
     }
 
-    /// Adds an extra key, such as `:final? true`.
+    /// Adds a key and its value to `extra`, such as `:final? true`.
     pub fn with(
         mut self,
         name: impl Into<Cow<'static, str>>,
@@ -66,7 +68,7 @@ impl Invocation {
 }
 
 impl From<&str> for Invocation {
-    /// Parses an operation from its function and its EDN value, such as `write [0 1]`.
+    /// Parses text that consists of a function name and an EDN value, such as `write [0 1]`.
     ///
     /// # Panics
     ///
@@ -80,7 +82,7 @@ impl From<&str> for Invocation {
     }
 }
 
-/// The context in which a generator is polled: the current time, the client threads and a random number generator.
+/// The context for one poll of a generator: the current time, the client threads and a source of randomness.
 #[non_exhaustive]
 pub struct Turn<'a> {
     /// The time since the start of the run.
@@ -103,14 +105,14 @@ pub enum Next {
         /// The operation.
         invocation: Invocation,
     },
-    /// Nothing is due. Poll again when an operation completes, or at the given time.
+    /// Nothing is due. Poll again when an operation completes. If a time is given, also poll again at that time.
     Wait(Option<Duration>),
     /// The generator is exhausted.
     Done,
 }
 
 impl Next {
-    /// Returns an `Invoke` of `invocation` on the free `thread`, due at time `at`.
+    /// Creates a `Next::Invoke`. `thread` must be free, and `at` is the time when the operation became due.
     pub fn invoke(thread: usize, at: Duration, invocation: Invocation) -> Next {
         Next::Invoke {
             thread,
@@ -131,7 +133,7 @@ pub trait Generator {
 
 /// A source of operations that any free thread may perform at any time.
 pub trait Stream {
-    /// Returns the next operation.
+    /// Generates the next operation.
     fn draw(&mut self, rng: &mut ChaCha8Rng) -> Invocation;
 }
 
@@ -153,8 +155,8 @@ impl<S: Stream> Generator for AnyThread<S> {
     }
 }
 
-/// Spaces operations out in time. The gaps between consecutive operations, across all threads, are uniform in [0, 2 /
-/// rate).
+/// Spaces operations out in time. The gap between two consecutive operations, on any threads, is uniformly distributed
+/// between 0 and `2 / rate` seconds.
 ///
 /// The first operation is due immediately. If all threads are busy when an operation is due, the operation starts as
 /// soon as a thread is free. The schedule then continues from that time and does not catch up.
@@ -168,7 +170,8 @@ pub struct Stagger<G> {
 }
 
 impl<G> Stagger<G> {
-    /// Spaces out the operations of `inner` to `rate` per second. A rate of 0 yields no operations.
+    /// Spaces out the operations of `inner`, so that on average `rate` operations start per second. A rate of 0 yields
+    /// no operations.
     pub fn new(rate: f64, inner: G) -> Stagger<G> {
         Stagger {
             inner,
@@ -192,7 +195,8 @@ impl<G: Generator> Generator for Stagger<G> {
             Next::Invoke {
                 thread, invocation, ..
             } => {
-                // Use the due time, so that a slightly late poll does not shift the schedule.
+                // Normally, keep the original due time, so that a slightly late poll does not shift the schedule. If
+                // the inner generator was blocked, restart the schedule from the current time.
                 let at = if self.was_blocked { turn.now } else { due };
                 self.was_blocked = false;
                 self.next_at = Some(at + max_gap.mul_f64(turn.rng.random::<f64>()));
@@ -211,7 +215,7 @@ impl<G: Generator> Generator for Stagger<G> {
     }
 }
 
-/// Performs one operation per thread, each as soon as its thread is free.
+/// Invokes the same operation once on every thread, as soon as that thread is free.
 pub struct OncePerThread {
     invocation: Invocation,
     /// Whether each thread has invoked the operation.
@@ -248,7 +252,8 @@ impl Generator for OncePerThread {
     }
 }
 
-/// Assigns each operation of a stream to a random free thread.
+/// Assigns each operation of a stream to one free thread. Unlike `AnyThread`, this generator chooses the thread at
+/// random.
 pub struct EachThread<S>(pub S);
 
 impl<S: Stream> Generator for EachThread<S> {

@@ -1,7 +1,9 @@
-//! Operations with fixed times and threads, which replace a generator's own operations.
+//! *Pinned* operations, each of which has a fixed time and a fixed client thread. They replace the operations that a
+//! workload's generator would produce.
 //!
-//! A generator chooses among the free threads, so removing one operation can change all later operations. Pinned
-//! operations stay the same when others are removed.
+//! Shrinking (minimizing a failing run) removes operations from the run. A generator chooses among the free threads, so
+//! removing one generated operation can change all later ones. Removing a pinned operation leaves the other operations
+//! unchanged.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -23,9 +25,12 @@ pub struct PinnedOperation {
 }
 
 impl PinnedOperation {
-    /// Pins an invocation from a run with `threads` client threads. Returns `None` if the text format cannot represent
-    /// the invocation fully. Also returns `None` if the text contains `;` (a delimiter in replay tokens) or `'` (a
-    /// shell quote).
+    /// Converts an invocation from a history to a pinned operation. `threads` is the number of client threads in that
+    /// run.
+    ///
+    /// Returns `None` if the text format cannot represent the invocation fully, or if the text contains `;` or `'`. The
+    /// text becomes part of a *replay token*, a command-line argument that reproduces the run. In a token, `;` is a
+    /// delimiter, and `'` would end the shell's quoting.
     pub(crate) fn from_invocation(
         invocation: &Operation,
         threads: usize,
@@ -49,8 +54,8 @@ impl PinnedOperation {
         Invocation::new(self.f.clone(), self.value.clone())
     }
 
-    /// Returns a copy of this operation whose time is further away from `interval` by `margin`. A time inside the
-    /// interval is not changed.
+    /// Returns a copy of this operation with a shifted time. A time before `interval` moves earlier by `margin`, and a
+    /// time after `interval` moves later by `margin`. A time inside the interval is not changed.
     pub(crate) fn shifted_away_from(
         &self,
         interval: &RangeInclusive<Duration>,
@@ -98,11 +103,12 @@ impl FromStr for PinnedOperation {
     }
 }
 
-/// A generator that replays pinned operations in order. An operation whose thread is busy delays all later operations.
+/// A generator that replays pinned operations in order. If an operation's thread is busy, that operation and all later
+/// ones wait.
 pub(crate) struct PinnedGenerator {
     operations: VecDeque<PinnedOperation>,
-    /// The workload's generator. It still observes the history, because the workload's final phase may depend on these
-    /// observations.
+    /// The workload's generator. It produces no operations here. It still observes the history, because the workload's
+    /// final phase may depend on what this generator has seen.
     original_generator: Box<dyn Generator>,
 }
 
@@ -124,7 +130,7 @@ impl Generator for PinnedGenerator {
             return Next::Done;
         };
         let due = Duration::from_millis(next.at_ms);
-        // Wrap the thread number, because shrinking (minimizing a failing run) may have reduced the number of threads.
+        // Shrinking may have reduced the number of threads, so the pinned thread number may be out of range.
         let thread = next.thread % turn.threads.len();
         if turn.now < due {
             return Next::Wait(Some(due));

@@ -7,12 +7,16 @@ use super::{Generator, Next, Turn};
 use crate::clock::Clock;
 use crate::history::Operation;
 
-/// Runs a generator on a clock that is faster or slower than the run's clock. This scales the frequency of operations,
-/// regardless of whether the generator uses a rate or precomputed arrival times.
+/// Runs a generator on its own clock, which can be faster or slower than the run's clock. A faster clock makes
+/// operations more frequent. This works both for generators that have a rate and for generators that have precomputed
+/// arrival times.
 pub(crate) struct TimeScaled {
     inner: Box<dyn Generator>,
-    /// The speed of the generator's clock relative to the run's clock. It is shared, and can change at any time.
+    /// The speed of the generator's clock relative to the run's clock. Other owners of this cell can change the speed
+    /// at any time.
     speed: Rc<Cell<f64>>,
+    /// The generator's clock. `reading_at` converts the run's time (the *base time*) to the generator's time, and
+    /// `base_time_at` converts it back.
     clock: Clock,
 }
 
@@ -34,6 +38,7 @@ impl Generator for TimeScaled {
             self.clock.set_speed(turn.now, speed);
         }
         if speed == 0.0 {
+            // The generator's clock is stopped, so there is no time at which the next operation becomes due.
             return Next::Wait(None);
         }
         let next = self.inner.next(&mut Turn {

@@ -1,7 +1,7 @@
-//! Tracks which client threads are free, and chooses the next thread.
+//! Tracks which client threads are free, and chooses the thread for the next operation.
 //!
-//! As in Jepsen, a thread performs its operations as a **process**, the client identity that the history records. After
-//! an operation with an unknown outcome, the thread continues with a new process number.
+//! As in Jepsen, the history identifies a client by a **process** number, not by its thread. Each thread has one
+//! current process. After an operation with an unknown outcome, the thread switches to a new process number.
 
 use rand::RngExt;
 use rand::seq::IteratorRandom;
@@ -11,17 +11,19 @@ use crate::seed::ChaCha8Rng;
 /// The state of the client threads: whether each thread is free, its current process number, and a round-robin cursor.
 #[derive(Clone, Debug)]
 pub struct Threads {
-    /// The set of free threads. It is a bit set, so that scanning a thousand threads reads only sixteen words.
+    /// The set of free threads. A bit set is fast to scan: a thousand threads take only sixteen 64-bit words.
     free: Vec<u64>,
     free_count: usize,
     /// The current process number of each thread.
     process: Vec<u64>,
-    /// The next process number of each thread.
+    /// The process number that each thread will get when it next needs a new one.
     next_process: Vec<u64>,
-    /// The thread at which the search for a free thread starts. It advances by one on every dispatch, and has one
-    /// position for each client thread and one for the nemesis. As in Maelstrom, the cursor does not jump to the chosen
-    /// thread. At the nemesis's position, the search wraps around to thread 0, so low-numbered threads get more work
-    /// when all threads are free.
+    /// The position at which the search for a free thread starts. There is one position for each client thread, and a
+    /// last position for the nemesis.
+    ///
+    /// As in Maelstrom, every dispatch advances the cursor by exactly one position, whichever thread was chosen. A
+    /// search from the nemesis's position wraps around to thread 0. Low-numbered threads therefore get extra turns when
+    /// all threads are free.
     cursor: usize,
 }
 
@@ -29,7 +31,7 @@ pub struct Threads {
 const WORD_BITS: usize = u64::BITS as usize;
 
 impl Threads {
-    /// Creates `count` free threads; thread *i* is process *i*.
+    /// Creates `count` free threads. Thread *i* starts with process number *i*.
     pub fn new(count: usize) -> Threads {
         let mut free = vec![0; count.div_ceil(WORD_BITS)];
         (0..count).for_each(|thread| free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS));
@@ -129,7 +131,7 @@ impl Threads {
             .skip_while(move |&thread| thread < start)
     }
 
-    /// Records that an operation was assigned to a client thread, or to the nemesis (`None`).
+    /// Records that an operation was assigned to `thread`, and advances the cursor. `None` stands for the nemesis.
     pub fn dispatch(&mut self, thread: Option<usize>) {
         if let Some(thread) = thread {
             assert!(
@@ -142,8 +144,8 @@ impl Threads {
         self.cursor = (self.cursor + 1) % (self.len() + 1);
     }
 
-    /// Records that a thread's operation completed. If the outcome is unknown (an `info` completion, which Jepsen calls
-    /// a crash), the thread continues as a new process.
+    /// Marks a thread as free after its operation has completed. `crashed` is Jepsen's term for an unknown outcome (an
+    /// `info` completion). In that case, the thread gets a new process number.
     pub fn release(&mut self, thread: usize, crashed: bool) {
         assert!(!self.is_free(thread), "thread {thread} was not busy");
         self.free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS);
@@ -153,8 +155,8 @@ impl Threads {
         }
     }
 
-    /// Restores the process number that a thread had in an earlier run, when that run is resumed. A thread that already
-    /// has a higher process number keeps that number.
+    /// Restores a thread's process number from an earlier run that is being resumed. This never lowers the thread's
+    /// process number.
     pub(crate) fn restore_process(&mut self, thread: usize, process: u64) {
         self.process[thread] = self.process[thread].max(process);
         let next = self.process[thread] + self.len() as u64;
@@ -166,8 +168,8 @@ impl Threads {
         self.process[thread] = self.new_process(thread);
     }
 
-    /// Allocates an unused process number that is congruent to `thread` modulo the number of threads. The new process
-    /// therefore talks to the same node as the thread.
+    /// Allocates an unused process number for `thread`. The number is congruent to `thread` modulo the number of
+    /// threads, so all processes of a thread talk to the same node.
     pub(crate) fn new_process(&mut self, thread: usize) -> u64 {
         let next = self.next_process[thread] + self.len() as u64;
         std::mem::replace(&mut self.next_process[thread], next)
@@ -223,6 +225,7 @@ mod tests {
     fn every_free_thread_is_chosen_equally_often() {
         let mut rng = Seed(2).stream("threads");
         let mut threads = Threads::new(70);
+        // Occupy threads 0 to 65, which leaves four threads free.
         (0..66).for_each(|thread| threads.dispatch(Some(thread)));
         let mut counts = [0; 4];
         for _ in 0..4000 {

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// The length in bytes at which an encoded node name is truncated. File systems allow 255 bytes, so there is room for a
-/// hash and an extension.
+/// The length in bytes at which an encoded node name is truncated. This leaves room for a hash and an extension within
+/// the 255 bytes that file systems allow.
 const MAX_BYTES: usize = 200;
 
-/// Returns a file name for each node. Node names may be any text. A file name never escapes its directory, and
-/// different node names give different file names, even on case-insensitive file systems.
+/// Returns a file name for each node. Node names may be any text. A file name never refers to anything outside its
+/// directory. Different node names give different file names, even on case-insensitive file systems.
 ///
-/// Letters, digits, `-`, `_` and inner dots are kept. Every other byte is percent-encoded: `../x` becomes `%2E.%2Fx`.
-/// Capital letters are also encoded in names that differ only in case: `n1` and `N1` become `n1` and `%4E1`. Names that
-/// are too long are truncated and end in a hash of the whole name.
+/// ASCII letters, digits, `-` and `_` are kept, and so is any dot except a leading dot. All other bytes are
+/// percent-encoded. For example, `../x` becomes `%2E.%2Fx`. If two names differ only in case, their capital letters are
+/// encoded too, so `n1` and `N1` become `n1` and `%4E1`. A name that is too long is truncated, and a hash of the whole
+/// name is appended.
 pub fn file_names(names: &[String]) -> Vec<String> {
     let mut counts_ignoring_case: BTreeMap<String, usize> = BTreeMap::new();
     for name in names {
@@ -26,6 +27,7 @@ pub fn file_names(names: &[String]) -> Vec<String> {
     names.collect()
 }
 
+/// Encodes one node name. If `keeps_uppercase` is false, capital letters are percent-encoded too.
 fn file_name(name: &str, allows_uppercase: bool) -> String {
     let mut file_name = String::with_capacity(name.len());
     for (position, byte) in name.bytes().enumerate() {

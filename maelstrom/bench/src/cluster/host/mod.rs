@@ -1,8 +1,9 @@
-//! A [`Host`] runs the nodes of a cluster: as ordinary processes in real time, as ptrace-supervised processes in
-//! virtual time, or as in-process tasks in virtual time.
+//! A [`Host`] runs the nodes of a cluster. There are three kinds of host. They run the nodes as ordinary processes in
+//! real time, as ptrace-supervised processes in virtual time, or as in-process tasks in virtual time.
 //!
-//! A host starts nodes, delivers their input, and returns their output. It also owns the clock, and time passes only in
-//! [`Host::wait`]. The runner, the network, the workloads and the nemesis therefore work unchanged with every host.
+//! A host starts nodes, delivers their input, and returns their output. It also provides the clock, and all waiting
+//! goes through [`Host::wait`]. The rest of the harness (the event loop, the network, the workloads and the nemesis)
+//! therefore works the same way with every host.
 
 mod file_name;
 #[cfg(unix)]
@@ -47,21 +48,23 @@ pub enum Event {
     Exited {
         /// The node's index.
         node: usize,
-        /// A description of the exit, with the node's last output.
+        /// A description of how the node exited, including its last output.
         report: String,
     },
-    /// The host asks the runner to kill and restart a node.
+    /// The host asks the event loop to kill and restart a node. Exhaustive search, which explores all orders of events,
+    /// injects crashes this way.
     Crash {
         /// The node's index.
         node: usize,
     },
     /// [`Host::wait`] reached its deadline.
     TimeReached,
-    /// The wait ended early, because another thread woke the host or because new stderr lines are available.
+    /// [`Host::wait`] returned early. Either another thread woke the host, or a node wrote new lines to stderr.
     Woken,
 }
 
-/// The error returned when the user interrupts a run. A command that performs several runs stops at this error.
+/// The error that indicates that the user interrupted a run. If a command performs several runs, this error also
+/// cancels the remaining runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Interrupted;
 
@@ -73,12 +76,12 @@ impl std::fmt::Display for Interrupted {
 
 impl std::error::Error for Interrupted {}
 
-/// The recent output of a running node, used to explain why it does not reply.
+/// The recent output of a running node. Error messages include this output to help explain why the node does not reply.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecentOutput {
     /// The last complete lines of stdout, oldest first.
     pub stdout: Vec<String>,
-    /// The text on stdout after the last line break.
+    /// The unfinished last line of stdout, which is the text after the last line break.
     pub unfinished: String,
     /// The last lines of stderr, oldest first.
     pub stderr: Vec<String>,
@@ -107,21 +110,22 @@ pub trait Host {
     /// Returns an error if the node's program cannot be run.
     fn start(&mut self, node: usize) -> Result<()>;
 
-    /// Passes a line to a node. Never blocks: lines are buffered until the node reads them.
+    /// Sends a line to a node's stdin. This method never blocks, because lines are buffered until the node reads them.
     fn deliver(&mut self, node: usize, line: Vec<u8>);
 
     /// Waits for the next event or for the deadline `until`, whichever comes first. `None` means no deadline.
     ///
     /// # Errors
     ///
-    /// Returns an error if the run was interrupted, or if an in-process node panics or keeps running without letting
-    /// virtual time advance.
+    /// Returns an error if the run was interrupted, or if an in-process node panics. Also returns an error if an
+    /// in-process node keeps running and never lets virtual time advance.
     fn wait(&mut self, until: Option<Duration>) -> Result<Event>;
 
-    /// Polls for the next event. This is the non-blocking version of [`wait`](Host::wait), for hosts whose nodes can
-    /// run only after this thread yields. All other hosts never return `Pending`.
+    /// Polls for the next event. This is the non-blocking version of [`wait`](Host::wait). Some hosts need it, because
+    /// their nodes can run only after the calling thread yields. Only those hosts ever return `Pending`.
     ///
-    /// The run is suspended while the result is pending. No waker is called, so the caller decides when to poll again.
+    /// After a `Pending` result, the run is suspended until the next poll. The host does not call a waker, so the
+    /// caller decides when to poll again.
     fn poll_wait(&mut self, until: Option<Duration>) -> Poll<Result<Event>> {
         Poll::Ready(self.wait(until))
     }
@@ -153,8 +157,8 @@ pub trait Host {
         false
     }
 
-    /// Sets the speed of the host's clock relative to real time. A pace of 0 stops the clock. Hosts with a fixed pace
-    /// ignore this call.
+    /// Sets the pace, which is the speed of the host's clock relative to real time. A pace of 0 stops the clock. Hosts
+    /// with a fixed pace ignore this call.
     fn set_pace(&mut self, _pace: f64) {}
 
     /// Clears a pending interrupt (Ctrl-C or SIGTERM), so that the run continues until the next interrupt.
@@ -173,8 +177,8 @@ pub trait Host {
         Vec::new()
     }
 
-    /// Returns the number of stack traces that a node wrote to stderr and a one-line summary of the first trace, or
-    /// `None` if there are none.
+    /// Returns `(count, summary)` for the stack traces that a node wrote to stderr, or `None` if it wrote none. The
+    /// summary describes the first trace in one line.
     fn stack_traces(&self, _node: usize) -> Option<(u64, String)> {
         None
     }

@@ -1,4 +1,4 @@
-//! Temporary directories for runs that are not stored.
+//! Temporary directories, for runs whose files are not kept.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -6,8 +6,10 @@ use std::os::unix::fs::PermissionsExt;
 use anyhow::{Context, Result};
 use tempfile::TempDir;
 
-/// Creates a private temporary directory. Its absolute path always has the same length, so the random name cannot
-/// affect a simulated run.
+/// Creates a temporary directory that only the current user can access.
+///
+/// The directory's name is random, but cannot affect a simulated run. Simulated nodes access the directory through
+/// fixed mount points, and its real path always has the same length.
 ///
 /// # Errors
 ///

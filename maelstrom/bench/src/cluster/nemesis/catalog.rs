@@ -1,4 +1,4 @@
-//! The catalog of named faults, shared by the command line, simulations and reports.
+//! The catalog of named faults. The command line, simulations and reports all use it.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -20,10 +20,10 @@ pub struct FaultSpec {
     pub label: Cow<'static, str>,
     /// A one-line description of the fault's effect.
     pub description: Cow<'static, str>,
-    /// The `:f` of the history entry that starts the fault, such as `start-partition`. (`:f` is the field that names an
-    /// entry's function.) Plots do not distinguish between faults that have the same `:f`.
+    /// The function name (`:f`) of the history entry for the start of the fault, such as `start-partition`. Plots do
+    /// not distinguish between faults that have the same function name.
     pub start: Cow<'static, str>,
-    /// The `:f` of the history entry that stops the fault.
+    /// The function name (`:f`) of the history entry for the end of the fault.
     pub stop: Cow<'static, str>,
     /// Whether the fault works only on simulated nodes.
     pub is_simulated_only: bool,
@@ -31,7 +31,7 @@ pub struct FaultSpec {
 }
 
 impl FaultSpec {
-    /// Creates a catalog entry for the fault that `make` returns. The fault alternately starts and stops; see
+    /// Creates a catalog entry. `make` constructs the fault. In a run, the fault starts and stops repeatedly; see
     /// [`Fault::every`].
     ///
     /// ```
@@ -70,7 +70,8 @@ impl FaultSpec {
         self
     }
 
-    /// Sets the `:f` of the fault's [records](super::FaultRecord). The defaults are `start-NAME` and `stop-NAME`.
+    /// Sets the function names (`:f`) under which the start and the end of the fault are [recorded](super::FaultRecord)
+    /// in the history. The defaults are `start-NAME` and `stop-NAME`.
     pub fn recorded_as(
         mut self,
         start: impl Into<Cow<'static, str>>,
@@ -86,7 +87,8 @@ impl FaultSpec {
         self
     }
 
-    /// Returns a schedule for the fault in which faulty and healthy periods each last `interval` on average.
+    /// Returns a schedule that turns the fault on and off. Each period with or without the fault lasts `interval` on
+    /// average.
     pub fn schedule(&self, interval: Duration) -> Schedule {
         (self.build_schedule)(interval)
     }
@@ -98,12 +100,12 @@ impl fmt::Debug for FaultSpec {
     }
 }
 
-/// The available kinds of faults, which can be looked up by name.
+/// A catalog of the available kinds of faults, with lookup by name.
 #[derive(Clone, Debug)]
 pub struct Faults(Vec<FaultSpec>);
 
 impl Default for Faults {
-    /// Returns the built-in faults. Of these, Maelstrom's command line supports only `partition`.
+    /// Returns the built-in faults. Only one of them, `partition`, is also available on Maelstrom's command line.
     fn default() -> Faults {
         Faults(built_in_faults())
     }
@@ -184,7 +186,7 @@ fn built_in_faults() -> Vec<FaultSpec> {
             .recorded_as("bump-clock", "reset-clock")
             .simulated_only(),
         FaultSpec {
-            // The adversary is always active and ignores the interval, because it schedules its own faults.
+            // The adversary decides for itself when to inject faults, so it is always active and ignores the interval.
             build_schedule: Arc::new(|_| Adversary::new().always()),
             ..FaultSpec::new(Adversary::NAME, Adversary::new).describe(
                 Adversary::NAME,

@@ -8,8 +8,9 @@ use crate::seed::Seed;
 impl Nemesis {
     /// Returns the total time during which at least one link is cut, in a run with this seed and time limit.
     ///
-    /// The result can be zero even though partitions start. As in Maelstrom, a partition may isolate a third of the
-    /// nodes, which rounds down to zero in a cluster of two.
+    /// A partition does not always cut a link, so a run with partitions can still have a total of zero. For example,
+    /// one of Maelstrom's partition kinds isolates a third of the nodes. In a cluster of two, that rounds down to no
+    /// nodes.
     pub fn time_partitioned(
         mut self,
         nodes: &[String],
@@ -68,6 +69,8 @@ mod tests {
                 .filter_map(act)
                 .collect::<Vec<(Duration, FaultRecord)>>()
         };
+        // Each partition produces two records, one for its start and one for its end. If only the third partition
+        // (index 2) is kept, its records must equal records 4 and 5 of the full run.
         assert_eq!(records(Kept::Only([2].into())), records(Kept::All)[4..]);
     }
 }

@@ -1,4 +1,4 @@
-//! Faults that are started and ended by commands.
+//! Manual faults, which the user starts and ends with commands.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,7 +27,8 @@ pub(super) struct ManualFaults {
 }
 
 impl ManualFaults {
-    /// Executes a command that starts or ends a fault. Ignores all other commands.
+    /// Executes a command that starts or ends a fault. Ignores all other commands. Returns the records to add to the
+    /// history.
     pub(super) fn execute(
         &mut self,
         command: &Command,
@@ -58,9 +59,9 @@ impl ManualFaults {
         }
     }
 
-    /// Resumes an earlier run by treating the kills, pauses and partitions that were active at the end of its `history`
-    /// as manual faults. The faults in `RANDOM_FAULTS` are not continued. Returns a stop record for each of those that
-    /// was active.
+    /// Takes over the faults that were active at the end of an earlier run's `history`, so that the run can continue.
+    /// Kills, pauses and partitions become manual faults. All other network faults end. Returns one history record for
+    /// each fault that ends.
     pub(super) fn adopt(
         &mut self,
         history: &[Operation],
@@ -136,7 +137,8 @@ impl ManualFaults {
         vec![apply_transition(cx, &[node], manual_marker(), transition)]
     }
 
-    /// Cuts the links between groups, in addition to the links that are already cut.
+    /// Cuts the links between groups, in addition to the links that are already cut. If `one_way` is set, blocks only
+    /// the messages from the first group to the other groups.
     fn cut_between_groups(
         &mut self,
         groups: &[Vec<String>],
@@ -189,8 +191,8 @@ impl ManualFaults {
     }
 }
 
-/// The network faults other than partitions. Each pair is a fault's name and the function (`:f`) of the history entry
-/// that stops the fault.
+/// All network faults except partitions. Each pair holds a fault's name and the `:f` of the history entry that stops
+/// the fault.
 const RANDOM_FAULTS: [(&str, &str); 4] = [
     ("delays", "stop-delays"),
     ("duplication", "stop-duplication"),
@@ -198,7 +200,7 @@ const RANDOM_FAULTS: [(&str, &str); 4] = [
     ("loss", "stop-loss"),
 ];
 
-/// Stops the fault in `slot`, if any, and starts `fault` in its place unless `probability` is 0.
+/// Stops the fault in `slot`, if any. If `probability` is positive, starts `fault` in its place.
 fn replace_fault(
     slot: &mut Option<Box<dyn Fault>>,
     probability: f64,
@@ -214,7 +216,7 @@ fn replace_fault(
 
 fn node_index(name: &str, cx: &FaultContext<'_>) -> usize {
     let index = cx.nodes.iter().position(|node| node == name);
-    index.expect("node names were validated with the command")
+    index.expect("the command's node names have been validated")
 }
 
 /// Returns the value that marks a history record as a manual fault.

@@ -2,7 +2,11 @@
 //!
 //! A [`Fault`] can be started and stopped, and a [`Schedule`] determines when that happens. A run may have any number
 //! of independent schedules, including several for the same kind of fault. [`Faults`] is the catalog of faults that can
-//! be selected by name on the command line. The [`Adversary`] is the only fault that reacts to the run.
+//! be selected by name on the command line. The [`Adversary`] is the only fault that observes the cluster and reacts to
+//! its behavior.
+//!
+//! Faults are active only during the *main phase* of a run. That phase is followed by recovery and the final
+//! operations.
 
 mod adversary;
 mod catalog;
@@ -38,7 +42,7 @@ use crate::net;
 use crate::seed::ChaCha8Rng;
 use crate::steering::Command;
 
-/// The name of the random number stream that is used to sample faults.
+/// The name of the random number stream from which the nemesis makes its choices.
 pub(crate) const RNG_STREAM: &str = "nemesis";
 
 /// The parts of a run that a fault can affect.
@@ -50,9 +54,9 @@ pub struct FaultContext<'a> {
     pub faults: Rc<RefCell<net::Faults>>,
     /// The nemesis's random number generator.
     pub rng: &'a mut ChaCha8Rng,
-    /// The queue of node actions for the runner to perform.
+    /// A queue of actions, such as killing a node. Faults add the actions, and the test runner performs them.
     pub actions: Vec<Action>,
-    /// Warnings for the user, for example when a fault cannot have any effect.
+    /// Warnings for the user, such as a warning that a fault cannot have any effect.
     pub warnings: Vec<String>,
 }
 
@@ -69,7 +73,7 @@ impl<'a> FaultContext<'a> {
     }
 }
 
-/// An action on a node.
+/// An action on the cluster. A `usize` field is the index of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Action {
@@ -83,18 +87,18 @@ pub enum Action {
     Resume(usize),
     /// Offsets the node's wall clock by this many milliseconds.
     SetClock(usize, i64),
-    /// Sends a request with this body to the node from a harness client. The reply is ignored.
+    /// Makes one of the harness's clients send the node a request with this body. The reply is ignored.
     Request(usize, serde_json::Value),
     /// Starts an adversary, which observes and attacks the cluster.
     StartAdversary(Adversary),
-    /// Ends the adversary's attack and its faults.
+    /// Stops the adversary, and ends the faults that it injected.
     StopAdversary,
 }
 
-/// A fault's start or stop, as recorded in the history.
+/// The record of a fault's start or stop in the history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FaultRecord {
-    /// The function, such as `start-partition`.
+    /// The name of the operation, such as `start-partition` (Jepsen's `:f`).
     pub f: &'static str,
     /// The requested action.
     pub request: Value,
@@ -104,7 +108,7 @@ pub struct FaultRecord {
 
 /// A fault that can be started and stopped.
 pub trait Fault {
-    /// Starts the fault, replacing the effects of any earlier start.
+    /// Starts the fault. If it is already active, the new effects replace the old effects.
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord;
 
     /// Stops the fault. Has no effect if the fault is not active.
@@ -113,8 +117,8 @@ pub trait Fault {
     /// Describes the fault in a word or two, such as `loss 5 %`.
     fn name(&self) -> String;
 
-    /// Alternately starts and stops the fault, starting immediately. The time between two changes is uniform in [0, 2 ·
-    /// interval).
+    /// Alternately starts and stops the fault. The first start is immediate. The time between two changes is uniformly
+    /// distributed in [0, 2 · interval).
     fn every(self, interval: Duration) -> Schedule
     where
         Self: Sized + 'static,
@@ -122,8 +126,8 @@ pub trait Fault {
         self.every_for(interval, interval)
     }
 
-    /// Alternately starts and stops the fault. Healthy periods are uniform in [0, 2 · interval), and faulty periods in
-    /// [0, 2 · duration).
+    /// Alternately starts and stops the fault. The length of a healthy period is uniformly distributed in
+    /// [0, 2 · interval), and the length of a faulty period in [0, 2 · duration).
     fn every_for(self, interval: Duration, duration: Duration) -> Schedule
     where
         Self: Sized + 'static,
@@ -188,9 +192,11 @@ impl Fault for Box<dyn Fault> {
 /// Determines when a fault starts and stops.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Timing {
-    /// Alternates between healthy and faulty periods. The fields are the mean lengths of these periods, in that order.
+    /// Alternates between healthy and faulty periods. The fields are the mean length of a healthy period and the mean
+    /// length of a faulty period.
     Every(Duration, Duration),
-    /// Runs once, from a start time until a stop time. The default stop time is the end of the main phase.
+    /// Runs once, from a start time until a stop time. If the stop time is `None`, the fault lasts until the end of the
+    /// main phase.
     Between(Duration, Option<Duration>),
 }
 
@@ -201,8 +207,7 @@ pub struct Schedule {
     /// The time of the next start or stop, if any.
     next_at: Option<Duration>,
     is_active: bool,
-    /// Whether the latest start of the fault was skipped, which happens when faults are removed to minimize a failing
-    /// run.
+    /// Whether the latest start of the fault was skipped. Starts are skipped in order to minimize a failing run.
     is_skipped: bool,
 }
 
@@ -221,8 +226,8 @@ impl Schedule {
         }
     }
 
-    /// Starts or stops a skipped fault on a dummy network. This consumes the same random numbers as the real fault, so
-    /// all later faults keep their times and targets.
+    /// Starts or stops a skipped fault on a dummy network. The dry run consumes the same random numbers as a real start
+    /// or stop, so skipping one fault does not change the times and targets of later faults.
     fn dry_run(&mut self, cx: &mut FaultContext<'_>) {
         let mut dummy_context = FaultContext::detached(cx.nodes, cx.rng);
         if self.is_active {
@@ -269,8 +274,8 @@ impl Nemesis {
         }
     }
 
-    /// Skips all fault starts except those in `kept_starts`. Starts are numbered from 0 in the order in which they
-    /// occur, across all schedules.
+    /// Restricts the nemesis to the fault starts in `kept_starts`, and makes it skip all other starts. Starts are
+    /// numbered from 0 in the order in which they occur, across all schedules.
     pub fn keep(self, kept_starts: Kept) -> Nemesis {
         Nemesis {
             kept_starts,
@@ -283,7 +288,7 @@ impl Nemesis {
         self.start_count
     }
 
-    /// Returns whether no fault is active or scheduled.
+    /// Returns whether every scheduled fault has stopped and will not start again.
     pub fn is_over(&self) -> bool {
         let is_finished = |schedule: &Schedule| !schedule.is_active && schedule.next_at.is_none();
         self.schedules.iter().all(is_finished)
@@ -297,8 +302,8 @@ impl Nemesis {
             .min()
     }
 
-    /// Performs the earliest scheduled start or stop, if it is due by `now`. Returns `None` if nothing is due or if the
-    /// fault is skipped.
+    /// Performs the earliest scheduled start or stop, if its time is `now` or earlier. Returns `None` if nothing is due
+    /// or if the fault is skipped.
     pub fn act(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Option<FaultRecord> {
         let is_due = |schedule: &&mut Schedule| schedule.next_at.is_some_and(|at| at <= now);
         let due_schedules = self.schedules.iter_mut().filter(is_due);
@@ -341,8 +346,8 @@ impl Nemesis {
         self.manual_faults.execute(command, cx)
     }
 
-    /// Resumes an earlier run by continuing the faults that were active at the end of its `history`, as if they had
-    /// been started manually.
+    /// Takes over the faults that were still active at the end of `history`, so that the earlier run can be resumed.
+    /// These faults are treated as if they had been started manually.
     pub(crate) fn adopt(
         &mut self,
         history: &[Operation],

@@ -7,39 +7,40 @@ use crate::edn::Value;
 use crate::net::{FaultId, LinkFault};
 
 newtype_faults! { AllLinksFault:
-    /// Drops random messages between nodes.
+    /// Drops some of the messages that nodes send to each other.
     Loss,
-    /// Delivers messages between nodes twice.
+    /// Duplicates some of the messages that nodes send to each other.
     Duplication,
-    /// Delays some messages between nodes, so that later messages overtake them.
+    /// Delays some of the messages that nodes send to each other, so that later messages overtake them.
     Delays,
     /// Makes all links between nodes slower.
     LatencySpike,
 }
 
 impl Loss {
-    /// Drops each message with this probability.
+    /// Creates a fault that drops each message with the given probability.
     pub fn of(probability: f64) -> Loss {
         Loss(AllLinksFault::new(LinkFault::Loss(probability)))
     }
 }
 
 impl Duplication {
-    /// Duplicates each message with this probability. The duplicate arrives up to 50 ms later.
+    /// Creates a fault that duplicates each message with the given probability. The duplicate arrives up to 50 ms after
+    /// the original.
     pub fn of(probability: f64) -> Duplication {
         Duplication(AllLinksFault::new(LinkFault::Duplication(probability)))
     }
 }
 
 impl Delays {
-    /// Delays each message with this probability, by up to `max`.
+    /// Creates a fault that delays each message with the given probability. The delay is at most `max`.
     pub fn of(probability: f64, max: Duration) -> Delays {
         Delays(AllLinksFault::new(LinkFault::Delay { probability, max }))
     }
 }
 
 impl LatencySpike {
-    /// Multiplies latencies by `factor`.
+    /// Creates a fault that multiplies all latencies by `factor`.
     pub fn times(factor: u32) -> LatencySpike {
         LatencySpike(AllLinksFault::new(LinkFault::LatencyFactor(factor)))
     }
@@ -48,12 +49,12 @@ impl LatencySpike {
 /// A fault that affects all links between nodes.
 struct AllLinksFault {
     fault: LinkFault,
-    /// The ID of the fault while it is active.
+    /// The ID under which the fault is registered with the network, or `None` if the fault is inactive.
     id: Option<FaultId>,
 }
 
 impl AllLinksFault {
-    /// Returns the `:f` of the history entries that start and stop the fault.
+    /// Returns the operation names (Jepsen's `:f`) that the history uses for starting and for stopping the fault.
     fn function_names(&self) -> [&'static str; 2] {
         match self.fault {
             LinkFault::Loss(_) => ["start-loss", "stop-loss"],

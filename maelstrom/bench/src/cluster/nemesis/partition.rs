@@ -10,7 +10,7 @@ use crate::edn::Value;
 use crate::net::{EndpointId, FaultId};
 use crate::seed::ChaCha8Rng;
 
-/// Maps each receiver to the senders whose messages are blocked.
+/// Maps each receiver to the senders whose messages it cannot receive. Nodes are identified by their indices.
 pub(super) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
 
 /// The shape of a partition.
@@ -19,19 +19,19 @@ pub(super) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
 pub enum PartitionKind {
     /// Isolates one node from the rest.
     One,
-    /// Isolates the largest group that is smaller than a third of the nodes. With three or fewer nodes, no node is cut
-    /// off.
+    /// Isolates the largest possible group that contains less than a third of the nodes. In a cluster of three or fewer
+    /// nodes, this group is empty.
     MinorityThird,
     /// Splits the cluster into halves. If the number of nodes is odd, one side is a majority.
     Majority,
-    /// Each node can hear a majority of the nodes, but different nodes hear different majorities.
+    /// Each node receives messages from a majority of the nodes, but this majority differs from node to node.
     MajoritiesRing,
     /// Cuts the link between two nodes in one direction only.
     OneWay,
 }
 
 impl PartitionKind {
-    /// The four kinds that Maelstrom chooses from.
+    /// The four kinds that Maelstrom (the upstream project) supports.
     pub const UPSTREAM: [PartitionKind; 4] = [
         PartitionKind::One,
         PartitionKind::MinorityThird,
@@ -80,7 +80,7 @@ pub(super) fn split_nodes(nodes: &[usize], size: usize) -> Blocked {
 }
 
 /// Builds a `MajoritiesRing` partition for a small cluster. The nodes form a ring, and each node receives messages only
-/// from a majority-sized window of the ring that is centered on the node.
+/// from a window of adjacent nodes. The window is centered on the node, and is just large enough to be a majority.
 fn small_ring(ring: &[usize]) -> Blocked {
     let node_count = ring.len();
     let majority = node_count / 2 + 1;
@@ -100,14 +100,15 @@ fn small_ring(ring: &[usize]) -> Blocked {
         .collect()
 }
 
-/// Builds a `MajoritiesRing` partition for a large cluster. Repeatedly links the nodes with the lowest degree until
-/// every node is linked to a majority. A node counts as linked to itself.
+/// Builds a `MajoritiesRing` partition for a large cluster. Initially, each node is linked only to itself. The function
+/// then repeatedly links two nodes of the lowest degree (number of links), until every node is linked to a majority.
 fn large_ring(node_count: usize, rng: &mut ChaCha8Rng) -> Blocked {
     let majority = node_count / 2 + 1;
     let mut links = LinkGraph::new(node_count);
     for degree in 1..majority {
         while let Some(node) = links.sample(degree, None, rng) {
-            // A node that lacks a majority has unlinked peers. Link it to a peer with the lowest degree.
+            // The node is not linked to a majority yet, so there are peers that it has no link to. Among these peers,
+            // choose one with the lowest degree.
             let peer = (degree..node_count)
                 .find_map(|peer_degree| links.sample(peer_degree, Some(node), rng));
             links.add(node, peer.expect("the node is not linked to all others"));
@@ -122,8 +123,8 @@ fn large_ring(node_count: usize, rng: &mut ChaCha8Rng) -> Blocked {
         .collect()
 }
 
-/// A graph of the links between nodes. It can sample a node of a given degree in expected constant time. This matters
-/// because a thousand nodes need a quarter of a million links.
+/// A graph of the links between nodes. It can sample a node of a given degree in expected constant time. Sampling must
+/// be fast, because a cluster of a thousand nodes needs a quarter of a million links.
 struct LinkGraph {
     node_count: usize,
     adjacency_matrix: Vec<bool>,
@@ -157,7 +158,8 @@ impl LinkGraph {
         self.adjacency_matrix[a * self.node_count + b]
     }
 
-    /// Samples a node of the given degree. If `unlinked_to` is given, nodes that are linked to it are excluded.
+    /// Samples a node of the given degree. If `unlinked_to` is given, a node is eligible only if it has no link to
+    /// `unlinked_to`. Returns `None` if no node is eligible.
     fn sample(
         &self,
         degree: usize,
@@ -195,6 +197,7 @@ impl LinkGraph {
 /// Cuts links between nodes in the shape of a [`PartitionKind`].
 pub struct Partition {
     kinds: Vec<PartitionKind>,
+    /// The ID of the network fault that cuts the links, or `None` while the partition is not active.
     cut: Option<FaultId>,
 }
 
@@ -269,7 +272,7 @@ impl Fault for Partition {
     }
 }
 
-/// Cuts links. Returns the fault's ID and the value to record in the history.
+/// Cuts the links in `blocked`. Returns the ID of the new network fault, and the value to record in the history.
 pub(super) fn cut_links(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Value) {
     let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
     let blocked_edn = blocked
@@ -299,7 +302,7 @@ pub(super) fn heal_record() -> FaultRecord {
     }
 }
 
-/// Returns a random subset of the nodes, of a random size from 1 to `max_size`.
+/// Returns the indices of a random subset of the nodes. The subset's size is a random number from 1 to `max_size`.
 pub(super) fn random_subset(
     node_count: usize,
     max_size: usize,
@@ -354,6 +357,7 @@ mod tests {
                         "{blocked:?}"
                     );
                 }
+                // In a small ring, no two nodes may have the same majority.
                 if node_count <= 5 {
                     let views: BTreeSet<_> = blocked.values().collect();
                     assert_eq!(views.len(), node_count, "{blocked:?}");
@@ -368,6 +372,7 @@ mod tests {
         for blocked in samples(PartitionKind::MajoritiesRing, node_count).take(2) {
             for blocked_senders in blocked.values() {
                 let reachable = node_count - blocked_senders.len();
+                // A majority of 300 nodes is 151.
                 assert!((151..=154).contains(&reachable), "{reachable}");
             }
         }

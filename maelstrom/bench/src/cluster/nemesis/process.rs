@@ -15,7 +15,7 @@ use crate::seed::ChaCha8Rng;
 pub enum Target {
     /// One random node.
     One,
-    /// A random minority of the nodes, and at least one node.
+    /// A random minority of the nodes. At least one node is selected, even in a cluster of one or two nodes.
     Minority,
     /// The node with this index.
     Node(usize),
@@ -49,8 +49,9 @@ impl fmt::Display for Target {
     }
 }
 
-/// A node state transition: the function (`:f`) of its history entry, the name of the resulting state, and the action
-/// to perform.
+/// A change in a node's state, as `(function, state, action)`. The function is the `:f` field of the history entry,
+/// such as `kill`. The state is the node's state afterward, such as `killed`. The action performs the change on a given
+/// node.
 pub(super) type Transition = (&'static str, &'static str, fn(usize) -> Action);
 
 /// The transitions that kill a node and restart it.
@@ -64,7 +65,8 @@ pub(super) const PAUSE: [Transition; 2] = [
     ("resume", "resumed", Action::Resume),
 ];
 
-/// Returns the action for the history function `f`, if `f` is `kill`, `start`, `pause` or `resume`.
+/// Returns the action for a history entry whose `:f` field is `kill`, `start`, `pause` or `resume`. Returns `None` for
+/// any other `f`.
 pub(crate) fn action_for_function(f: &str) -> Option<fn(usize) -> Action> {
     let mut transitions = [KILL, PAUSE].into_iter().flatten();
     let transition = transitions.find(|(function, ..)| *function == f);
@@ -79,9 +81,9 @@ pub(crate) fn kill_and_restart(node: usize, cx: &mut FaultContext<'_>) -> Vec<Fa
 }
 
 newtype_faults! { NodeOutage:
-    /// Kills nodes and restarts them without their in-memory state.
+    /// Kills nodes and later restarts them. The nodes lose their in-memory state.
     Kill,
-    /// Pauses nodes. They keep their memory, and continue as if no time had passed.
+    /// Pauses nodes and later resumes them. The nodes keep their in-memory state and continue where they stopped.
     Pause,
 }
 
@@ -142,7 +144,8 @@ impl Fault for NodeOutage {
     }
 }
 
-/// Queues a transition for the nodes. Returns a record of their resulting state, such as `{"n1" :killed}`.
+/// Queues the transition's action for each of `nodes`, and returns the record for the history. In the record, `request`
+/// describes the targeted nodes, and `result` gives their new states, such as `{"n1" :killed}`.
 pub(super) fn apply_transition(
     cx: &mut FaultContext<'_>,
     nodes: &[usize],
@@ -155,13 +158,13 @@ pub(super) fn apply_transition(
     FaultRecord { f, request, result }
 }
 
-/// Offsets each node's wall clock by a random amount. Affects simulated nodes only.
+/// A fault that shifts each node's wall clock by a random offset. It affects only simulated nodes.
 pub struct ClockSkew {
     max_offset_ms: i64,
 }
 
 impl ClockSkew {
-    /// Offsets each clock by up to this many milliseconds, in either direction.
+    /// Shifts each clock forward or backward by up to `max_offset_ms` milliseconds.
     pub fn up_to_ms(max_offset_ms: i64) -> ClockSkew {
         ClockSkew { max_offset_ms }
     }

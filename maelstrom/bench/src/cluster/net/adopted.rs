@@ -1,12 +1,15 @@
-//! Restores the network's state when an earlier run is resumed.
+//! Restores the network's state from the recorded messages of an earlier run, so that the run can be resumed.
+//!
+//! The network's *journal* counts sent and received messages. The journal may also write a *message log*, a file that
+//! records each message and what happened to it.
 
 use std::time::Duration;
 
 use super::{EndpointId, EventKind, Fate, Message, Net, Role};
 
 impl Net {
-    /// Records a message that was sent in the earlier run. `operation` is the history index of the client operation
-    /// that sent the message, if any.
+    /// Records a message that was sent in the earlier run. If a client operation caused the message, `operation` is the
+    /// history index of that operation.
     pub(crate) fn restore_send(
         &mut self,
         at: Duration,
@@ -22,9 +25,10 @@ impl Net {
         }
     }
 
-    /// Records the fate (such as received or lost) of the message with this `id` from the earlier run. A receipt is
-    /// counted in the journal only if `message` is given. In all other cases, the fate is only written to the message
-    /// log.
+    /// Records the `fate` of message `id` in the earlier run, for example that the message was received or lost.
+    ///
+    /// The fate is always written to the message log, if there is one. If the fate is `Received` and the caller
+    /// provides `message`, the journal also counts the message as received.
     pub(crate) fn restore_fate(
         &mut self,
         at: Duration,
@@ -52,6 +56,7 @@ impl Net {
     pub(crate) fn unregister_clients(&mut self) {
         for id in 0..self.endpoints.len() {
             if self.endpoints[id].role == Role::Client {
+                // Despite its name, `of_node` converts any endpoint index, including a client's.
                 self.unregister(EndpointId::of_node(id));
             }
         }

@@ -1,16 +1,17 @@
-//! Limits the memory used by queued messages. A message is queued until its latency has elapsed, or while its receiver
-//! is an idle client or a node that is down.
+//! Limits the memory used by the *backlog*: the messages that are queued in the network. A message stays queued until
+//! its latency has elapsed. It stays longer if its receiver is an idle client or a node that is down.
 
 use anyhow::{Result, bail};
 
 use super::{Body, InFlight, Net};
 use crate::limits::BACKLOG_BYTES;
 
-/// The memory that a queued message uses in addition to its body: its envelope, and spare capacity in its queue.
+/// The memory that a queued message needs in addition to its body. This covers the envelope (the message's metadata)
+/// and unused capacity in the queue.
 const OVERHEAD_BYTES: usize = 128;
 
-/// The number of bytes sent between two measurements of the backlog. A measurement visits every queued message, so the
-/// interval is large: an eighth of the limit.
+/// The backlog is measured each time this many bytes have been sent. A measurement visits every queued message, so the
+/// interval is large: an eighth of `BACKLOG_BYTES`.
 const MEASUREMENT_INTERVAL_BYTES: usize = BACKLOG_BYTES.get() as usize / 8;
 
 pub(super) fn queued_bytes(body: &Body) -> usize {
@@ -18,8 +19,8 @@ pub(super) fn queued_bytes(body: &Body) -> usize {
 }
 
 impl Net {
-    /// Returns an error if the queued messages exceed [`BACKLOG_BYTES`]. The backlog is measured only after every
-    /// `MEASUREMENT_INTERVAL_BYTES` of sent messages, so most calls return immediately.
+    /// Returns an error if the queued messages exceed [`BACKLOG_BYTES`]. Most calls return immediately, because fewer
+    /// than `MEASUREMENT_INTERVAL_BYTES` have been sent since the last measurement.
     pub(crate) fn check_backlog(&mut self) -> Result<()> {
         if self.unmeasured_bytes < MEASUREMENT_INTERVAL_BYTES {
             return Ok(());
@@ -52,6 +53,7 @@ mod tests {
     fn backlog_above_the_limit_is_an_error() {
         let latency = Latency::constant(Duration::from_secs(1));
         let new_net = || Net::new(latency, Seed(1), Recording::First(0));
+        // A network that reorders messages keeps them in `InFlight` rather than in the inboxes, so test both kinds.
         for mut net in [new_net(), new_net().reordering(InFlight::default())] {
             let [a, b] = ["n0", "n1"].map(|name| net.register(name, Role::Node));
             let body: Body = "x".repeat(1 << 20).into();
@@ -59,6 +61,7 @@ mod tests {
                 net.send_for(None, Duration::ZERO, a, b, body.clone());
                 net.check_backlog().is_err()
             });
+            // Each message is 1 MiB, so the 256th exceeds the limit. The backlog is measured every 32 messages.
             assert!(matches!(failed_at, Some(256..=288)), "{failed_at:?}");
         }
     }

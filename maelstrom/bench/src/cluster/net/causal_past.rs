@@ -1,25 +1,28 @@
-//! Tracks which client operations may have influenced an endpoint, using Lamport's happened-before relation.
+//! Tracks which client operations may have influenced each message and each network endpoint (a node, a service or a
+//! client). Influence is defined by Lamport's happened-before relation.
 
 use std::rc::Rc;
 
-/// The maximum length of a [`CausalPast`]. In a cluster with more nodes than this, several nodes share an entry, which
-/// bounds the cost per message.
+/// The maximum number of entries in a [`CausalPast`]. This limit bounds the cost per message. If there are more nodes
+/// than entries, several nodes share one entry.
 const MAX_ENTRIES: usize = 64;
 
-/// A vector clock with one entry per node. The clock belongs to an endpoint or a message, its **owner**. A node's entry
-/// is a history index: every client request to that node with a lower index may have influenced the owner.
+/// A vector clock with one entry per node. Each clock belongs to an endpoint or a message, called its **owner**. A
+/// node's entry is an index into the history. If a client sent a request to that node before that point in the history,
+/// the request may have influenced the owner.
 ///
-/// The clock ignores the content of messages, so it overapproximates. If it does not [include](CausalPast::includes) an
-/// operation, no chain of delivered messages leads from that operation to the clock's owner.
+/// The clock ignores the content of messages, so it may include requests that had no real influence. But it never
+/// misses a request: it [includes](CausalPast::includes) every request from which a chain of delivered messages leads
+/// to the owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CausalPast(Option<Rc<[usize]>>);
 
-/// The request of a client operation.
+/// The request that a client sent to a node for one operation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Request {
-    /// The node to which the request was sent.
+    /// The index of the node to which the request was sent.
     pub node: usize,
-    /// The index of the invocation in the history.
+    /// The history index of the operation's invocation.
     pub operation: usize,
 }
 
@@ -38,7 +41,7 @@ impl CausalPast {
         bound.is_some_and(|&bound| request.operation < bound)
     }
 
-    /// Adds a request, and with it all earlier requests to the same node.
+    /// Adds a request to the clock. This implicitly adds all earlier requests to the same node.
     pub(super) fn add(&mut self, request: Request) {
         let mut bounds = [0; MAX_ENTRIES];
         bounds[request.entry_index()] = request.operation + 1;
@@ -52,7 +55,8 @@ impl CausalPast {
 
     fn merge_bounds(&mut self, other: &[usize]) {
         let own = self.bounds();
-        // Most messages add nothing. Returning early lets the messages in flight keep sharing one allocation.
+        // Most merges change nothing. Return early in that case, so that this clock keeps sharing its allocation with
+        // the clocks of the messages in flight.
         if own.len() >= other.len() && own.iter().zip(other).all(|(own, other)| own >= other) {
             return;
         }
@@ -63,6 +67,7 @@ impl CausalPast {
         self.0 = Some(merged);
     }
 
+    /// Returns the clock's entries. Each is an exclusive upper bound on the history indices of the included requests.
     fn bounds(&self) -> &[usize] {
         self.0.as_deref().unwrap_or_default()
     }
@@ -90,6 +95,7 @@ mod tests {
         };
         let contacted_node = nodes[MAX_ENTRIES + 2];
 
+        // The first argument is the history index of the operation that sends the message, if any.
         net.send_for(None, now, contacted_node, nodes[0], "{}".into());
         net.send_for(Some(7), now, client, contacted_node, "{}".into());
         assert!(net.causal_past(contacted_node).includes(request(7)));
@@ -99,6 +105,7 @@ mod tests {
             "the message to n0 was sent before the request arrived"
         );
 
+        // `contacted_node` sends a message to n0, but names n1 as the sender.
         net.record_author(contacted_node, nodes[1]);
         net.send_for(None, now, nodes[1], nodes[0], "{}".into());
         assert!(net.causal_past(nodes[0]).includes(request(7)));

@@ -1,4 +1,4 @@
-//! Messages that a fault dropped, kept so that they can still be delivered late.
+//! Stores the messages that faults have dropped, so that a nemesis can still deliver them later.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::backlog::queued_bytes;
 use super::message::Message;
 
-/// The memory limit for dropped messages. Beyond this limit, the oldest messages are discarded. A three-node Raft
-/// cluster drops about 200 kB per minute, and a cluster that gossips its whole state can drop a thousand times more.
+/// The memory limit for stored messages. Beyond this limit, the oldest messages are discarded. For comparison, the
+/// dropped messages of a three-node Raft cluster add up to about 200 kB per minute. If nodes gossip their whole state,
+/// the volume can be a thousand times higher.
 const MAX_BYTES: usize = 4 << 20;
 
 /// A message that a fault dropped.
@@ -21,8 +22,9 @@ pub(crate) struct DroppedMessage {
 /// The dropped messages of a run. Each can be delivered at most once.
 #[derive(Debug, Default)]
 pub(crate) struct DroppedMessages {
-    /// The dropped messages, oldest first.
+    /// The dropped messages that have not been scheduled for late delivery, oldest first.
     messages: VecDeque<DroppedMessage>,
+    /// The total size of `messages`.
     bytes: usize,
     /// The messages scheduled for late delivery, keyed by arrival time and sequence number.
     late_deliveries: BTreeMap<(Duration, u64), Message>,
@@ -40,9 +42,9 @@ impl DroppedMessages {
         }
     }
 
-    /// Calls `arrival_time` for each dropped message, oldest first. If the closure returns a time on the network's
-    /// clock, the message is delivered at that time, regardless of faults. If it returns `None`, the message stays
-    /// available for a later call.
+    /// Schedules dropped messages for late delivery. Calls `arrival_time` for each message, oldest first. If the
+    /// closure returns a time, the message arrives when the network's clock reaches that time, regardless of faults. If
+    /// the closure returns `None`, the message remains stored, and a later call can still schedule it.
     pub fn deliver_late(
         &mut self,
         mut arrival_time: impl FnMut(&DroppedMessage) -> Option<Duration>,
@@ -59,19 +61,19 @@ impl DroppedMessages {
         }
     }
 
-    /// Returns the messages that can be delivered late, oldest first.
+    /// Returns the dropped messages that have not been scheduled for late delivery, oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &DroppedMessage> {
         self.messages.iter()
     }
 
-    /// Returns the arrival time of the next late message.
+    /// Returns the arrival time of the next scheduled message.
     pub(super) fn next_due(&self) -> Option<Duration> {
         self.late_deliveries
             .first_key_value()
             .map(|((at, _), _)| *at)
     }
 
-    /// Removes the first late message that is due by `now`, and returns it with its arrival time.
+    /// Removes the next scheduled message if it is due by `now`, and returns it with its arrival time.
     pub(super) fn take_due(&mut self, now: Duration) -> Option<(Duration, Message)> {
         let at = self.next_due().filter(|at| *at <= now)?;
         self.late_deliveries

@@ -7,7 +7,8 @@ use std::time::Duration;
 use super::CausalPast;
 use super::message::Message;
 
-/// The role of an endpoint, which determines its latency, faults and statistics.
+/// The role of an endpoint. The role determines which latency and faults apply to the endpoint's messages, and how the
+/// statistics count them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// A node under test.
@@ -22,30 +23,33 @@ pub enum Role {
 pub(super) struct Endpoint {
     pub(super) name: Rc<str>,
     pub(super) role: Role,
-    /// Whether the name starts with `c`. Maelstrom treats any such endpoint as a client, regardless of `role`.
+    /// Whether the name starts with `c`. Maelstrom treats every endpoint with such a name as a client, even if its
+    /// `role` is not `Client`.
     pub(super) counts_as_client: bool,
     pub(super) inbox: BinaryHeap<Envelope>,
     pub(super) pump: Pump,
     /// The client operations that may have influenced this endpoint. Killing a node does not clear this field, because
-    /// the node may have persisted their effects.
+    /// the node may have persisted the effects of those operations.
     pub(super) causal_past: CausalPast,
 }
 
-/// The state of an endpoint's receive loop, which moves (pumps) messages from the inbox to the endpoint one at a time.
+/// The state of an endpoint's message pump. The *pump* is the loop that takes messages from the inbox and delivers them
+/// to the endpoint, one at a time.
 pub(super) enum Pump {
-    /// Takes the next message as soon as there is one.
+    /// The pump takes the next message as soon as the inbox has one.
     Ready,
-    /// Holds a message until the given time, when it is due.
+    /// The pump has taken this message, and sleeps until the given time to deliver it.
     Sleeping(Duration, Envelope),
-    /// Queues incoming messages. This is the state of a client without a pending call.
+    /// Incoming messages stay in the inbox. This is the state of a client that is not waiting for a reply.
     Stopped,
-    /// Drops incoming messages. This is the state of a node that is down.
+    /// Incoming messages are dropped. This is the state of a node that is down.
     Down,
     /// The endpoint has been unregistered.
     Gone,
 }
 
-/// A queued message, ordered by its deadline (the time at which it should arrive) and then by send order.
+/// A message in an inbox. Messages leave the inbox in order of their `deadline`, which is the time at which they should
+/// arrive. Messages with equal deadlines leave in the order in which they were sent (`sequence`).
 pub(super) struct Envelope {
     pub(super) deadline: Duration,
     pub(super) sequence: u64,

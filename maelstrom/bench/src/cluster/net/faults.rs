@@ -1,8 +1,13 @@
 //! The network's active faults: partitions, loss, duplication and delays.
 //!
-//! Faults are added and removed by ID, so any number can be active at once, even of the same kind. Partitions are
+//! Each active fault has an ID, so any number of faults can be active at once, even of the same kind. Partitions are
 //! directed: they block the messages from a sender to a receiver. Loss, duplication and delays affect only messages
 //! between nodes. As in Maelstrom, clients and services are never cut off.
+//!
+//! A fault *selects* the messages that it would affect. Two mechanisms can override that selection when a failing run
+//! is replayed. To minimize the run, a replay can *spare* some selected messages, which are then delivered normally. To
+//! test the suspected cause of an anomaly, a replay can apply an *intervention*, which exempts one message or one
+//! period of time from all faults.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,8 +51,8 @@ pub enum LinkFault {
     LatencyFactor(u32),
 }
 
-/// The number of messages that each kind of fault affected. A fault test in which no message was affected proves
-/// nothing.
+/// The number of messages that each kind of fault affected. Tests check these counts, because a test of fault tolerance
+/// proves nothing if no message was affected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FaultCounts {
@@ -64,31 +69,33 @@ pub struct FaultCounts {
 /// The active faults.
 #[derive(Debug, Default)]
 pub struct Faults {
+    /// The links that each active partition blocks.
     cuts: BTreeMap<FaultId, Blocked>,
     link_faults: BTreeMap<FaultId, LinkFault>,
     next_id: u64,
     counts: FaultCounts,
-    /// The messages that faults may affect, numbered by `affected_count`. All other messages are **spared**: they are
-    /// delivered normally. Sparing messages serves to minimize a failing run.
+    /// The numbers of the messages that faults may affect. If a fault selects a message with any other number, the
+    /// message is spared.
     eligible_messages: Kept,
+    /// How many times a fault has selected a message. Each selected message gets the current count as its number.
     affected_count: u64,
     intervention: Option<Intervention>,
     pub(super) dropped: DroppedMessages,
     /// A partition may drop a message in flight only if the message's ID is at least this value.
     pub(super) first_droppable_id: u64,
-    /// The time at which the history began, on the network's clock.
+    /// The network clock's reading at time zero of the history. History timestamps are relative to this time.
     pub(super) origin: Duration,
 }
 
 impl Faults {
-    /// Adds a partition that cuts the links in `blocked` until the fault is removed.
+    /// Adds a partition that cuts the links in `blocked`. The partition lasts until it is removed.
     pub fn cut(&mut self, blocked: Blocked) -> FaultId {
         let id = self.allocate_id();
         self.cuts.insert(id, blocked);
         id
     }
 
-    /// Adds a fault that affects all links between nodes until it is removed.
+    /// Adds a fault that affects all links between nodes. The fault lasts until it is removed.
     pub fn add(&mut self, fault: LinkFault) -> FaultId {
         let id = self.allocate_id();
         self.link_faults.insert(id, fault);
@@ -112,8 +119,8 @@ impl Faults {
         self.counts
     }
 
-    /// Restricts faults to the messages in `kept`, and spares all others. Each time that a fault selects a message, the
-    /// message gets the next number, even if it is then spared.
+    /// Restricts faults to the messages whose numbers are in `kept`, and spares all other messages. Messages are
+    /// numbered from 0 in the order in which faults select them. A spared message gets a number too.
     pub fn keep(&mut self, kept: Kept) {
         self.eligible_messages = kept;
     }
@@ -124,13 +131,13 @@ impl Faults {
         self.intervention = Some(intervention);
     }
 
-    /// Returns the messages that were dropped while [interception](super::Net::intercept) was on. The adversary, a
-    /// fault that reacts to the run, can still deliver them late.
+    /// Returns the messages that were dropped while [interception](super::Net::intercept) was on. They are saved so
+    /// that the adversary (a nemesis that reacts to the traffic) can deliver them later.
     pub(crate) fn dropped(&mut self) -> &mut DroppedMessages {
         &mut self.dropped
     }
 
-    /// Prevents partitions from dropping in-flight messages with an ID below `id`.
+    /// Protects the in-flight messages whose ID is below `id`, so that no partition drops them.
     pub(crate) fn spare_messages_before(&mut self, id: u64) {
         self.first_droppable_id = id;
     }
@@ -151,12 +158,13 @@ impl Faults {
         self.intervention == Some(Intervention::Deliver(message.id)) || self.are_suspended(now)
     }
 
-    /// Returns how many times a fault selected a message, whether or not the message was then spared.
+    /// Returns how many times a fault has selected a message. Unlike `counts`, this includes the messages that were
+    /// then spared.
     pub fn affected_count(&self) -> u64 {
         self.affected_count
     }
 
-    /// Increments `affected_count`, and returns whether the current message is spared from the fault.
+    /// Assigns the next number to a message that a fault has selected. Returns whether that message is spared.
     fn should_spare_next(&mut self) -> bool {
         let index = self.affected_count;
         self.affected_count += 1;
@@ -168,7 +176,7 @@ impl Faults {
         FaultId(self.next_id)
     }
 
-    /// Returns whether a partition drops the message, and counts it if so.
+    /// Returns whether a partition drops the message. If so, increments the count of dropped messages.
     pub(super) fn is_partitioned(&mut self, now: Duration, message: &Message) -> bool {
         let (sender, receiver) = (message.src, message.dest);
         let is_blocked = self.cuts.values().any(|blocked| {
@@ -194,7 +202,8 @@ impl Faults {
         !self.link_faults.is_empty()
     }
 
-    /// Samples the delay of each copy of a message. The result is empty if the message is lost.
+    /// Applies the link faults to a message, and returns one delay per delivery. The list is empty if the message is
+    /// lost, and has several delays if the message is duplicated.
     pub(super) fn delivery_delays(
         &mut self,
         now: Duration,
@@ -202,7 +211,8 @@ impl Faults {
         latency: Duration,
         rng: &mut ChaCha8Rng,
     ) -> Vec<Duration> {
-        // Sample the delays even for an exempt message, so that the faults of later messages stay the same.
+        // Sample the delays even for an exempt message. This consumes the same random numbers as a run without the
+        // exemption, so later messages suffer the same faults.
         let delays = self.sample_delays(latency, rng);
         if self.is_exempt(now, message) {
             vec![latency]

@@ -1,10 +1,12 @@
-//! Messages that are delivered independently of each other, in any order.
+//! Tracks messages in flight, so that they can be delivered independently of each other and in any order.
 //!
-//! Maelstrom's network delivers one message at a time to each endpoint, so a message can wait behind a later message,
-//! and many delivery orders never occur. Here each message between servers (nodes and services) has its own arrival
-//! time. The holder of a run's [`InFlight`] can also list the messages in flight, and deliver, hold or drop each
-//! message by its sequence number. Interactively controlled clusters and the exhaustive search of delivery orders rely
-//! on this.
+//! Maelstrom's network processes one message at a time for each endpoint. A slow message therefore blocks other
+//! messages that are already due, and many delivery orders never occur. In this module, each message between *servers*
+//! (nodes and services) has its own arrival time.
+//!
+//! Through an [`InFlight`] handle, a caller can also list the messages in flight. The caller can then deliver, hold
+//! back or drop any message, identified by its sequence number. Eddy needs this for interactive control of a cluster,
+//! and for the exhaustive search of delivery orders.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +27,8 @@ use super::message::Message;
 /// let latency = Latency::constant(Duration::from_millis(10));
 /// let mut net = Net::new(latency, Seed(1), Recording::All).reordering(messages.clone());
 /// let [a, b] = ["n0", "n1"].map(|name| net.register(name, Role::Node));
-/// net.send_for(None, Duration::ZERO, a, b, "{}".into());
+/// let operation = None; // No client operation caused this message.
+/// net.send_for(operation, Duration::ZERO, a, b, "{}".into());
 ///
 /// let (number, message) = messages.list().remove(0);
 /// assert_eq!(message.dest, b);
@@ -38,9 +41,9 @@ pub struct InFlight(Rc<RefCell<Messages>>);
 #[derive(Debug, Default)]
 struct Messages {
     by_number: BTreeMap<u64, PendingMessage>,
-    /// The due time and sequence number of each message, except for held messages.
+    /// The arrival time and sequence number of each message that is not held back.
     due: BTreeSet<(Duration, u64)>,
-    /// The messages that were dropped manually and are not yet in the journal.
+    /// The messages that `drop_message` has removed. They stay here until the network records the drop in its journal.
     dropped: Vec<Message>,
     holds_new_messages: bool,
     next_number: u64,
@@ -49,13 +52,13 @@ struct Messages {
 #[derive(Debug)]
 struct PendingMessage {
     message: Message,
-    /// The arrival time, or `None` while the message is held.
+    /// The arrival time, or `None` while the message is held back.
     due: Option<Duration>,
 }
 
 impl InFlight {
-    /// Returns the messages in flight with their sequence numbers, in send order. A message's number never changes, and
-    /// a duplicate has its own number.
+    /// Returns the messages in flight with their sequence numbers, in the order in which they were sent. A message's
+    /// number never changes. If a message is duplicated, the copy gets a new number.
     pub fn list(&self) -> Vec<(u64, Message)> {
         self.list_from(0)
     }
@@ -104,7 +107,8 @@ impl InFlight {
         self.0.borrow_mut().set_due(number, Some(Duration::ZERO))
     }
 
-    /// Holds a message back until [`deliver`](InFlight::deliver) is called. Returns false if it is not in flight.
+    /// Holds back a message until [`deliver`](InFlight::deliver) is called. Returns false if the message is not in
+    /// flight.
     pub fn hold(&self, number: u64) -> bool {
         self.0.borrow_mut().set_due(number, None)
     }
@@ -118,12 +122,12 @@ impl InFlight {
         was_in_flight
     }
 
-    /// Sets whether messages that are sent from now on are held back.
+    /// Sets whether to hold back all messages that are sent from now on.
     pub fn hold_new(&self, holds_new_messages: bool) {
         self.0.borrow_mut().holds_new_messages = holds_new_messages;
     }
 
-    /// Discards all messages at the start of a run.
+    /// Discards all messages, but keeps the `hold_new` setting. The network calls this at the start of a run.
     pub(super) fn clear(&self) {
         let holds_new_messages = self.0.borrow().holds_new_messages;
         self.0.replace(Messages {
@@ -138,15 +142,17 @@ impl InFlight {
         messages.insert(due, message);
     }
 
-    /// Returns the arrival time of the next message that is not held. If there is none but a manually dropped message
-    /// has yet to be recorded, returns zero, so that the network records the drop immediately.
+    /// Returns the earliest arrival time, ignoring messages that are held back.
+    ///
+    /// If there is no arrival time but `dropped` is not empty, returns zero. The network then records the dropped
+    /// messages immediately.
     pub(super) fn next_due(&self) -> Option<Duration> {
         let messages = self.0.borrow();
         let next = messages.due.first().map(|(due, _)| *due);
         next.or((!messages.dropped.is_empty()).then_some(Duration::ZERO))
     }
 
-    /// Removes the first message that is due by `now`, and returns it with its due time.
+    /// Removes the earliest message that is due by `now`. Returns its arrival time and the message.
     pub(super) fn take_due(&self, now: Duration) -> Option<(Duration, Message)> {
         let mut messages = self.0.borrow_mut();
         let &(due, number) = messages.due.first()?;
@@ -156,7 +162,7 @@ impl InFlight {
         messages.remove(number).map(|message| (due, message))
     }
 
-    /// Removes and returns the messages that were dropped manually.
+    /// Returns the messages that `drop_message` has removed since the last call.
     pub(super) fn take_dropped(&self) -> Vec<Message> {
         std::mem::take(&mut self.0.borrow_mut().dropped)
     }
@@ -171,6 +177,8 @@ impl Messages {
         self.by_number.insert(number, pending);
     }
 
+    /// Sets a message's arrival time, or holds back the message if `due` is `None`. Returns false if the message is not
+    /// in flight.
     fn set_due(&mut self, number: u64, due: Option<Duration>) -> bool {
         let Some(pending) = self.by_number.get_mut(&number) else {
             return false;

@@ -4,20 +4,23 @@ use std::time::Duration;
 
 use super::{Fate, InFlight, Message, Net};
 
-/// The minimum latency while an adversary is active. The adversary recognizes a broadcast only when it sees the
-/// broadcast's second message. The first message must still be in flight at that point, so that the adversary can
-/// intercept it.
+/// The minimum latency between servers while an adversary is active. When a node sends the same kind of message to
+/// several peers at once, the adversary recognizes this as a broadcast only at the second message. The minimum latency
+/// keeps the first message in flight until then, so that the adversary can still intercept it.
 const INTERCEPT_DELAY: Duration = Duration::from_millis(2);
 
 impl Net {
-    /// Turns interception on or off. While it is on, partitions drop messages on arrival instead of when they are sent,
-    /// and dropped messages are kept for late delivery. The first call also switches the network permanently to
-    /// reordering mode, in which each message between servers is delivered independently.
+    /// Turns interception on or off. While it is on, a partition drops a message when the message arrives, not when it
+    /// is sent. The network also keeps the dropped messages, so that the adversary can deliver them late.
+    ///
+    /// The first call permanently switches the network to *reordering mode*, in which messages between servers can
+    /// overtake each other.
     pub(crate) fn intercept(&mut self, is_intercepting: bool) {
         self.is_intercepting = is_intercepting;
         self.in_flight.get_or_insert_default();
     }
 
+    /// Returns the minimum latency that interception requires, which is zero while interception is off.
     pub(super) fn intercept_delay(&self) -> Duration {
         INTERCEPT_DELAY * u32::from(self.is_intercepting)
     }
@@ -29,8 +32,8 @@ impl Net {
         }
     }
 
-    /// Removes the next message that is due by `now`, and returns it with its arrival time. Dropped messages that the
-    /// adversary delivers late take precedence over the messages in `in_flight`.
+    /// Removes the next message that is due by `now`, and returns it with its arrival time. The adversary's late
+    /// deliveries take precedence over the messages in `in_flight`.
     pub(super) fn take_due(
         &mut self,
         in_flight: &InFlight,

@@ -1,13 +1,15 @@
-//! Interventions: changes to the replay of a deterministic run that test the suspected cause of an anomaly.
+//! Interventions, which test the suspected cause of an anomaly. A deterministic run is replayed with one change, to see
+//! whether the anomaly disappears.
 
 use std::time::Duration;
 
-/// A change made in a replay. The replay matches the original run up to the change, and the nemesis makes the same
-/// choices afterward.
+/// A change that is made in a replay. Up to the change, the replay is identical to the original run. After the change,
+/// the nemesis still makes the same choices as in the original run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Intervention {
-    /// No fault affects the message with this ID.
+    /// Protects the message with this ID from all faults.
     Deliver(u64),
-    /// All faults are suspended during this inclusive interval. The times are relative to the start of the history.
+    /// Suspends all faults during an inclusive interval. The fields are the interval's start and end, measured from the
+    /// beginning of the history.
     SuspendFaults(Duration, Duration),
 }

@@ -1,4 +1,5 @@
-//! The journal of sent and received messages. Messages are always counted, but storing them is optional.
+//! The *journal* records the network's traffic. It always counts the messages. It can also keep send and receive events
+//! in memory, and write them to a file, the *message log*.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -11,9 +12,9 @@ use crate::edn::Value;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Traffic {
-    /// From or to a client.
+    /// A message whose sender or receiver is a client.
     Client,
-    /// Anything else, services included.
+    /// A message between servers. A *server* is a node or a service such as lin-kv.
     Server,
 }
 
@@ -38,7 +39,7 @@ pub struct Event {
     pub message: Message,
 }
 
-/// Selects which events the journal stores.
+/// Selects which events the journal keeps in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recording {
     /// Only the first N events.
@@ -51,9 +52,9 @@ pub enum Recording {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counts {
-    /// Messages sent. Each message is sent once, so this is also the total number of messages.
+    /// The number of messages sent. This is also reported as the total number of messages.
     pub sent: u64,
-    /// Messages received.
+    /// The number of messages received.
     pub received: u64,
 }
 
@@ -65,7 +66,8 @@ impl Counts {
         }
     }
 
-    /// Returns the messages per operation as a 32-bit float, as in Maelstrom, or `None` if there are no operations.
+    /// Returns the number of messages sent per operation, or `None` if there are no operations. The result is an `f32`
+    /// to match Maelstrom's precision.
     pub fn per_op(&self, operations: usize) -> Option<f32> {
         (operations > 0).then(|| (self.sent as f64 / operations as f64) as f32)
     }
@@ -84,16 +86,17 @@ impl Counts {
 /// The record of a run's traffic.
 #[derive(Debug)]
 pub struct Journal {
-    /// Messages from or to clients.
+    /// The counts of messages whose sender or receiver is a client.
     pub clients: Counts,
-    /// All other messages.
+    /// The counts of all other messages.
     pub servers: Counts,
     recording: Recording,
     events: Vec<Event>,
-    /// The names of all endpoints, including unregistered endpoints.
+    /// The name of every endpoint, indexed by its ID. A name stays here after its endpoint is removed from the network.
     names: Vec<Rc<str>>,
+    /// The time at which the history of operations begins, measured from the start of the network.
     pub(super) origin: Duration,
-    /// The message log, if any. It is separate from the in-memory `events`, and `recording` does not limit it.
+    /// The message log, if one is being written. The limit in `recording` applies only to `events`, not to the log.
     pub(super) log: Option<MessageLog>,
 }
 
@@ -146,20 +149,22 @@ impl Journal {
         }
     }
 
-    /// Writes a message's fate, such as received or lost, to the log, if there is a log.
+    /// Writes a message's fate (for example, received or lost) to the message log. Does nothing if there is no log.
     pub(super) fn log_fate(&mut self, at: Duration, id: u64, fate: Fate) {
         if let Some(log) = &mut self.log {
             log.write_fate(at, id, fate);
         }
     }
 
-    /// Returns the number of messages that were left out of the log because it was full.
+    /// Returns the number of messages that were omitted from the message log because the log was full.
     pub(crate) fn omitted_from_log(&self) -> u64 {
+        // Message IDs count up from 0, so the first omitted ID equals the number of messages in the log.
         let first = self.log.as_ref().and_then(MessageLog::first_omitted);
         first.map_or(0, |first| self.all().sent - first)
     }
 
-    /// Closes the message log, if there is one. Returns the error that left the log incomplete, if any.
+    /// Closes the message log, if there is one. If an I/O error prevented the log from being written completely,
+    /// returns that error.
     pub fn close_log(&mut self) -> Option<std::io::Error> {
         let log = self.log.take()?;
         log.close().err()
@@ -175,7 +180,7 @@ impl Journal {
         &self.names[endpoint.index()]
     }
 
-    /// Returns the start of the history, as a time since the network started.
+    /// Returns the time at which the history of operations begins, measured from the start of the network.
     pub fn origin(&self) -> Duration {
         self.origin
     }

@@ -16,9 +16,9 @@ pub enum Distribution {
     /// Every latency equals the mean.
     #[default]
     Constant,
-    /// Latencies are whole milliseconds in [0, 2 · mean).
+    /// Latencies are uniformly distributed in [0, 2 · mean), in whole milliseconds.
     Uniform,
-    /// Latencies are exponential, rounded down to whole milliseconds.
+    /// Latencies are exponentially distributed, and rounded down to whole milliseconds.
     Exponential,
 }
 
@@ -47,7 +47,7 @@ impl Latency {
     ///
     /// # Errors
     ///
-    /// Returns an error if a random distribution has a mean of 0.
+    /// Returns an error if the mean is 0 and the distribution is uniform or exponential.
     pub fn new(mean_ms: u64, distribution: Distribution) -> Result<Latency, String> {
         if mean_ms == 0 && distribution != Distribution::Constant {
             return Err(format!(

@@ -11,8 +11,8 @@ use serde_json::value::RawValue;
 use super::CausalPast;
 use crate::edn::{json_text, write_fields};
 
-/// An endpoint of the network. An endpoint is a node, a service or a client. Nodes have the lowest IDs: node *i* of the
-/// run is endpoint *i*.
+/// The ID of a network endpoint. An endpoint is a node, a service or a client. Nodes have the lowest IDs, so node *i*
+/// is endpoint *i*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EndpointId(pub u32);
 
@@ -28,11 +28,11 @@ impl EndpointId {
     }
 }
 
-/// A message's body: the text of a JSON object, which is forwarded unchanged.
+/// A message's body, which is the text of a JSON object. The network forwards the text unchanged.
 pub type Body = Rc<str>;
 
-/// Serializes a body with `type` first, and `in_reply_to` and `msg_id` last. Some parsers require the type tag to come
-/// first, and this order is also easier to read.
+/// Serializes a body. The `type` field comes first, and `in_reply_to` and `msg_id` come last. Some parsers require
+/// `type` to come first, and this order is also easier to read.
 pub fn body_text(body: &Json) -> Body {
     let Some(fields) = body.as_object() else {
         return json_text(body).into();
@@ -50,15 +50,15 @@ pub fn body_text(body: &Json) -> Body {
     text.into()
 }
 
-/// Returns whether a body has a top-level `in_reply_to` field. The values `null` and 0 do not count, because Serde and
-/// Go write them for an unset field.
+/// Returns whether a body has a top-level `in_reply_to` field. A field whose value is `null` or 0 counts as missing,
+/// because Serde and Go programs write these values for an unset field.
 pub(crate) fn is_reply(body: &str) -> bool {
     #[derive(Deserialize)]
     struct Fields {
         #[serde(default)]
         in_reply_to: Json,
     }
-    // Search the text first, because most requests lack the field and need not be parsed.
+    // Most requests lack the field, so a substring search usually avoids parsing the body.
     body.contains("\"in_reply_to\"")
         && serde_json::from_str::<Fields>(body)
             .is_ok_and(|fields| !fields.in_reply_to.is_null() && fields.in_reply_to != 0)
@@ -76,7 +76,7 @@ pub struct Message {
     pub dest: EndpointId,
     /// The content.
     pub body: Body,
-    /// The client operations that may have influenced the sender.
+    /// The client operations that may have influenced the sender before it sent this message.
     pub(super) causal_past: CausalPast,
 }
 
@@ -98,11 +98,11 @@ impl Message {
 pub struct ParsedLine<'a> {
     /// The sender's name, as given in the message.
     pub src: Cow<'a, str>,
-    /// The name of the receiver.
+    /// The receiver's name, as given in the message.
     pub dest: Cow<'a, str>,
     /// The body's text, or `{}` if the body was missing or empty.
     pub body: &'a str,
-    /// The text after the message, which is ignored.
+    /// Any text that follows the message on the same line. This text is ignored.
     pub rest: &'a str,
     /// Whether the line starts with a byte order mark, which is ignored.
     pub has_byte_order_mark: bool,
@@ -114,7 +114,7 @@ pub struct ParsedLine<'a> {
     expecting = "a message {\"src\", \"dest\", \"body\"}"
 )]
 struct Envelope<'a> {
-    /// Nodes may set an ID, but the network assigns its own.
+    /// A node may set a message ID. The network ignores it and assigns a new ID.
     #[serde(borrow, default, deserialize_with = "deserialize_present")]
     id: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -156,7 +156,7 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
         return Err(format!("\"id\" must be an integer, not {id}"));
     }
     let body = match envelope.body.map_or("{}", RawValue::get) {
-        // Like Maelstrom, treat `null` and `[]` as an empty map.
+        // Like Maelstrom, treat `null` and `[]` as an empty object.
         "null" | "[]" => "{}",
         body => body,
     };
@@ -172,9 +172,11 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
     })
 }
 
-/// Escapes the control characters in a line's strings, as JSON requires. Returns `None` if there are none. This repair
-/// is needed because Maelstrom accepts unescaped control characters, and shell scripts and C programs often write a raw
-/// tab.
+/// Escapes the control characters inside the line's JSON strings. Returns `None` if the strings contain no control
+/// characters.
+///
+/// JSON forbids unescaped control characters, but Maelstrom accepts them, so Eddy must accept them too. Shell scripts
+/// and C programs often write an unescaped tab.
 pub fn with_escapes(line: &str) -> Option<String> {
     let (mut text, mut in_string, mut is_escaped) = (String::new(), false, false);
     let mut has_control_chars = false;

@@ -1,6 +1,6 @@
-//! The message log, to which every message is written during a run.
+//! The message log, which records the messages of a run.
 //!
-//! The log is a JSON Lines file, `messages.jsonl`. Each line is one event, in chronological order:
+//! The log is a JSON Lines file, `messages.jsonl`, whose lines are in chronological order. For example:
 //!
 //! ```text
 //! {"origin":1000}
@@ -9,18 +9,23 @@
 //! [1950,18,"partitioned"]
 //! ```
 //!
-//! Each event starts with its time and the message's ID. A send event continues with the sender, the receiver, the
-//! history index of the operation that caused the message (or `null`) and the body. A receive event has no further
-//! fields. Any other event continues with the message's [`Fate`]. Times are in microseconds since the network started,
-//! and `origin` is the time at which the history began. If a run is killed, its log lacks only the last fraction of a
-//! second.
+//! Times are in microseconds since the network started. The `origin` line gives the time at which the run's history
+//! began. All other lines are events. An event starts with its time and the message's ID. The remaining fields depend
+//! on the kind of event:
 //!
-//! The log stops recording new messages when it reaches [`RECORDED_MESSAGES`](crate::limits::RECORDED_MESSAGES) or
-//! [`RECORDED_MESSAGE_BYTES`](crate::limits::RECORDED_MESSAGE_BYTES). After that, it records only the fates of earlier
-//! messages.
+//! - A send event has four more fields: the sender, the receiver, the history index of the operation that caused the
+//!   message (or `null`), and the body.
+//! - A receive event has no more fields.
+//! - Any other event, such as a loss, has one more field: the name of the message's [`Fate`].
 //!
-//! Lines are arrays because a saturated run writes about 50 MB per second, and field names would make up almost half of
-//! the log. `eddy messages --json` prints objects.
+//! The log is flushed often, so if a run is killed, only the last fraction of a second is missing.
+//!
+//! The log has a *quota*. It is full once it reaches [`RECORDED_MESSAGES`](crate::limits::RECORDED_MESSAGES) or
+//! [`RECORDED_MESSAGE_BYTES`](crate::limits::RECORDED_MESSAGE_BYTES). A full log omits new messages, but still records
+//! the fates of the messages that it already contains.
+//!
+//! To save space, events are arrays rather than objects. A run at maximum throughput writes about 50 MB per second, and
+//! field names would make up almost half of the log. `eddy messages --json` prints the events as objects.
 
 #[cfg(test)]
 mod tests;
@@ -101,7 +106,7 @@ impl fmt::Debug for MessageLog {
 }
 
 impl MessageLog {
-    /// Creates a log that is written to `out`, which need not be buffered.
+    /// Creates a log that is written to `out`. The log has its own buffer, so `out` can be unbuffered.
     pub fn new(out: impl io::Write + 'static) -> MessageLog {
         MessageLog {
             out: Box::new(out),
@@ -115,7 +120,7 @@ impl MessageLog {
         }
     }
 
-    /// Flushes every line immediately, so that the log can be tailed during the run.
+    /// Makes the log flush every line at once, so that a reader can follow the log during the run.
     pub fn at_once(mut self) -> MessageLog {
         self.flush_interval = Duration::ZERO;
         self
@@ -148,7 +153,7 @@ impl MessageLog {
         self.flush(origin);
     }
 
-    /// Writes a send event. `operation` is the history index of the operation that sent the message, if any.
+    /// Writes a send event. `operation` is the history index of the operation that caused the message, if any.
     pub(super) fn write_send(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
         if !self.quota.try_charge(message.body.len()) {
             self.first_omitted.get_or_insert(message.id);

@@ -1,17 +1,19 @@
 //! The simulated network, which routes, delays and drops messages.
 //!
-//! The network is a pure state machine. `Net::send_for` adds a message, `Net::next_delivery` takes the next message
-//! that has arrived, and `Net::next_wake` returns the time of the next arrival. The caller owns the clock, so the same
-//! network serves real processes and simulated nodes.
+//! The network is a pure state machine. `Net::send_for` sends a message, `Net::next_delivery` takes the next message
+//! that has arrived, and `Net::next_wake` returns the time of the next arrival. The caller supplies the current time,
+//! so the same network works for real processes and for simulated nodes.
 //!
-//! As in Maelstrom, each endpoint receives through a single receive loop, called its **pump**. The pump takes the
-//! message with the earliest deadline (scheduled arrival time), checks whether a partition drops it, sleeps until the
-//! deadline, and delivers the message. While the pump sleeps, nothing else reaches the endpoint, not even a client's
-//! request, although client links have no latency. Eddy reproduces this behavior because it affects metrics such as
-//! operation latency.
+//! An *endpoint* is a client or a server, and a *server* is a node or a service. As in Maelstrom, each endpoint has a
+//! single receive loop, called its *pump*. The pump takes the message with the earliest *deadline* (scheduled arrival
+//! time). If a partition blocks that message, the pump drops it. Otherwise the pump sleeps until the deadline and then
+//! delivers the message.
 //!
-//! Where the metrics do not matter, [`Net::reordering`] delivers the messages between servers (nodes and services)
-//! independently, so that every delivery order is possible. See [`InFlight`].
+//! While the pump sleeps, nothing else reaches the endpoint. Even a client's request, which has no latency of its own,
+//! must wait. Eddy reproduces this behavior of Maelstrom because it affects metrics such as operation latency.
+//!
+//! Runs that need not match Maelstrom's metrics can use *reordering mode* ([`Net::reordering`]). Messages between
+//! servers then bypass the pumps, so that every delivery order is possible. See [`InFlight`].
 
 mod adopted;
 mod backlog;
@@ -58,7 +60,7 @@ use endpoint::{Endpoint, Envelope, Pump};
 pub enum SendError {
     /// No endpoint of this name was ever registered.
     Unknown(String),
-    /// The endpoint was a client that has been unregistered.
+    /// The name belongs to a client that has been unregistered.
     Gone(String),
 }
 
@@ -74,21 +76,26 @@ pub struct Net {
     by_name: EndpointsByName,
     latency: Latency,
     min_latency: Duration,
-    /// The time that is added to the latency of each message between two nodes.
+    /// An additional delay for each message between two nodes.
     extra_latency: Duration,
     latency_rng: ChaCha8Rng,
     fault_rng: ChaCha8Rng,
     faults: Rc<RefCell<Faults>>,
+    /// Counts the messages that are sent and received, and optionally stores them.
     journal: Journal,
     next_id: u64,
+    /// The sequence number of the next queued message. It breaks ties between equal deadlines.
     next_sequence: u64,
+    /// The times at which the sleeping pumps wake up, earliest first.
     wakeups: BinaryHeap<Reverse<(Duration, EndpointId)>>,
+    /// The messages that have arrived, but that `next_delivery` has not returned yet.
     ready_messages: VecDeque<(EndpointId, Message)>,
-    /// The messages in flight between servers, if they are delivered independently.
+    /// In reordering mode, the messages in flight between servers. Otherwise `None`.
     in_flight: Option<InFlight>,
-    /// Whether an adversary, a fault that intercepts messages in flight, is active; see [`Net::intercept`].
+    /// Whether an *adversary* is active. An adversary is a nemesis that intercepts messages in flight. See
+    /// [`Net::intercept`].
     is_intercepting: bool,
-    /// The number of bytes sent since the backlog was last measured.
+    /// The number of bytes sent since the last measurement of the backlog (the total size of all queued messages).
     unmeasured_bytes: usize,
 }
 
@@ -115,8 +122,9 @@ impl Net {
         }
     }
 
-    /// Delivers the messages between servers independently, so that no message waits behind another. The caller can
-    /// list and control these messages through `in_flight`. `in_flight` is cleared first.
+    /// Switches to reordering mode, in which no message between servers waits behind another. The network clears
+    /// `in_flight`, and from then on uses it to hold the messages between servers. Through this shared handle, the
+    /// caller can list and control the messages.
     pub fn reordering(self, in_flight: InFlight) -> Net {
         in_flight.clear();
         Net {
@@ -125,8 +133,8 @@ impl Net {
         }
     }
 
-    /// Adds an endpoint. Nodes and services receive messages from now on. Clients receive only while they await a
-    /// reply.
+    /// Adds an endpoint. A node or a service starts receiving messages immediately. A client receives messages only
+    /// while it awaits a reply (see `set_receiving`).
     pub fn register(&mut self, name: &str, role: Role) -> EndpointId {
         let id = EndpointId(u32::try_from(self.endpoints.len()).expect("endpoints fit in 32 bits"));
         let name: Rc<str> = name.into();
@@ -137,6 +145,7 @@ impl Net {
         };
         self.by_name.insert(name.clone(), id);
         self.journal.add_endpoint(name.clone());
+        // Maelstrom treats every endpoint whose name starts with `c` as a client, regardless of its role.
         let counts_as_client = name.starts_with('c');
         self.endpoints.push(Endpoint {
             name,
@@ -184,9 +193,9 @@ impl Net {
         &self.endpoints[id.index()].causal_past
     }
 
-    /// Records that the next message with sender `src` was really written by `author`. This happens when a node
-    /// forwards a request and keeps its original sender. The operations that may have influenced `author` are then
-    /// considered to have influenced `src` and its message too.
+    /// Records that `author` is about to send a message in the name of `src`. This happens when a node forwards a
+    /// request without changing the sender. Every operation that may have influenced `author` then also counts as an
+    /// influence on `src` and on the message.
     pub(crate) fn record_author(&mut self, author: EndpointId, src: EndpointId) {
         if author != src {
             let past = self.causal_past(author).clone();
@@ -194,22 +203,23 @@ impl Net {
         }
     }
 
-    /// Returns a shared handle to the active faults, through which a nemesis can change them during a run.
+    /// Returns a shared handle to the active faults. A nemesis uses the handle to change the faults during a run.
     pub fn faults(&self) -> Rc<RefCell<Faults>> {
         self.faults.clone()
     }
 
-    /// Replaces the network's fault state with a shared handle from the caller.
+    /// Makes the network use the caller's set of faults instead of its own.
     pub(crate) fn set_faults(&mut self, faults: Rc<RefCell<Faults>>) {
         self.faults = faults;
     }
 
-    /// Returns the journal of a run whose history began at `origin`.
+    /// Returns the journal. `origin` is the network time at which the history of client operations began.
     pub fn into_journal(mut self, origin: Duration) -> Journal {
         self.take_journal(origin)
     }
 
-    /// Takes the journal of a run whose history began at `origin`. Later messages are only counted.
+    /// Like `into_journal`, but leaves the network usable. From then on, the network counts messages without storing
+    /// them.
     pub(crate) fn take_journal(&mut self, origin: Duration) -> Journal {
         self.journal.origin = origin;
         std::mem::replace(&mut self.journal, Journal::new(Recording::First(0)))
@@ -225,7 +235,7 @@ impl Net {
         &self.journal
     }
 
-    /// Writes all messages to a log from now on. Must be called before any endpoint is registered.
+    /// Makes the network write every message to `log`. Must be called before any endpoint is registered.
     pub fn keep_messages(&mut self, log: MessageLog) {
         assert!(
             self.endpoints.is_empty(),
@@ -234,7 +244,7 @@ impl Net {
         self.journal.log = Some(log);
     }
 
-    /// Records that the history of client operations begins at `origin`, a time since the network started.
+    /// Records when the history of client operations begins. `origin` is measured from the start of the network.
     pub fn begin_history(&mut self, origin: Duration) {
         self.faults.borrow_mut().origin = origin;
         if let Some(log) = &mut self.journal.log {
@@ -292,6 +302,7 @@ impl Net {
         let mut faults = self.faults.borrow_mut();
         let delays = faults.delivery_delays(now, &message, latency, &mut self.fault_rng);
         drop(faults);
+        // There is one delay for each copy of the message that will arrive.
         match delays.len() {
             0 => self.drop_message(now, message.clone(), Fate::Lost),
             1 => {}
@@ -308,17 +319,18 @@ impl Net {
         self.min_latency = min_latency;
     }
 
-    /// Sets the latency of later messages between servers.
+    /// Sets the latency of messages between servers. Messages that are already in flight are not affected.
     pub(crate) fn set_latency(&mut self, latency: Latency) {
         self.latency = latency;
     }
 
-    /// Adds `lag` to the latency of later messages between two nodes. Services are not affected.
+    /// Adds `lag` to the latency of each future message between two nodes. Messages to or from services are not
+    /// affected.
     pub(crate) fn set_extra_latency(&mut self, lag: Duration) {
         self.extra_latency = lag;
     }
 
-    /// Sets whether an endpoint receives messages. While it does not, its messages are queued.
+    /// Starts or stops delivery to an endpoint. While delivery is stopped, the endpoint's messages are queued.
     pub fn set_receiving(&mut self, now: Duration, id: EndpointId, receiving: bool) {
         let pump = &mut self.endpoints[id.index()].pump;
         match (&pump, receiving) {
@@ -339,9 +351,11 @@ impl Net {
         }
     }
 
-    /// Marks a node as up again. As on a real network, messages that are still in flight reach its new process. The
-    /// pump resumes only when the next message is sent to the node. That message is the node's `init` request, which
-    /// therefore arrives before the older messages.
+    /// Marks a restarted node as up. As on a real network, messages that are still in flight reach the node's new
+    /// process.
+    ///
+    /// This method does not run the pump. The pump next runs when the node's `init` request is sent, so `init` arrives
+    /// before the older messages.
     pub fn bring_up(&mut self, now: Duration, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         let (pending, lost): (Vec<Envelope>, Vec<Envelope>) = std::mem::take(&mut endpoint.inbox)
@@ -383,7 +397,7 @@ impl Net {
             self.wakeups.pop();
             let pump = &mut self.endpoints[id.index()].pump;
             match pump {
-                // A wakeup is stale, and is skipped, if the node was killed after the wakeup was scheduled.
+                // Skip stale wakeups. A wakeup is stale if the node was killed while its pump was sleeping.
                 Pump::Sleeping(until, _) if *until == at => {}
                 _ => continue,
             }
@@ -395,7 +409,7 @@ impl Net {
         self.ready_messages.pop_front()
     }
 
-    /// In reordering mode, appends the next due message between servers to `ready_messages`.
+    /// In reordering mode, moves the next message that is due from `in_flight` to `ready_messages`.
     fn deliver_next_due(&mut self, now: Duration) {
         let Some(in_flight) = self.in_flight.clone() else {
             return;
@@ -411,7 +425,7 @@ impl Net {
                 Pump::Down | Pump::Gone => {
                     self.journal.log_fate(now, message.id, Fate::ReceiverDown);
                 }
-                // A manually delivered message has a due time of zero.
+                // `at` is zero if the caller requested this delivery through `InFlight`. Such a message arrives now.
                 _ => self.record_arrival(if at.is_zero() { now } else { at }, dest, message),
             }
         }
@@ -432,8 +446,8 @@ impl Net {
         if let Some(in_flight) = &self.in_flight
             && self.traffic_kind(&message) == Traffic::Server
         {
-            // In reordering mode, a partition drops messages when they are sent. While an adversary is active, they are
-            // dropped on arrival instead.
+            // In reordering mode, a partition normally drops a message here, at send time. While an adversary is
+            // active, the partition is checked on arrival instead.
             if !self.is_intercepting && self.faults.borrow_mut().is_partitioned(now, &message) {
                 self.journal.log_fate(now, message.id, Fate::Partitioned);
             } else {
@@ -451,7 +465,8 @@ impl Net {
         self.run_pump(now, dest);
     }
 
-    /// Runs an endpoint's pump, if it is ready, until the inbox is empty or the next message is not yet due.
+    /// Delivers messages from an endpoint's inbox until the inbox is empty or the pump has to sleep. Does nothing if
+    /// the pump is not ready.
     fn run_pump(&mut self, now: Duration, id: EndpointId) {
         loop {
             let endpoint = &mut self.endpoints[id.index()];

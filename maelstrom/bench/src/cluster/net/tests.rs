@@ -1,9 +1,15 @@
+//! Tests of the simulated network.
+//!
+//! A *server* is a node or a service. By default, each receiver handles one message at a time. It dequeues the message
+//! with the earliest *deadline* (scheduled arrival time), and sleeps until that deadline. The message is then
+//! delivered.
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
 
 impl Net {
-    /// Sends a message that belongs to no operation.
+    /// Sends a message that is not associated with any client operation.
     pub(super) fn send(&mut self, now: Duration, src: EndpointId, dest: EndpointId, body: Body) {
         self.send_for(None, now, src, dest, body);
     }
@@ -11,7 +17,8 @@ impl Net {
 
 const LATENCY: Duration = Duration::from_millis(100);
 
-/// Returns a network of two nodes, a service and a receiving client, with a constant latency of 100 ms.
+/// Returns a network with a constant latency of 100 ms, and its endpoints: two nodes, a service and a client. The
+/// client is ready to receive messages.
 fn net() -> (Net, [EndpointId; 4]) {
     let mut net = Net::new(Latency::constant(LATENCY), Seed(1), Recording::All);
     let ids = [
@@ -75,7 +82,8 @@ fn sleep_is_rounded_down_to_whole_milliseconds() {
     let (mut net, [n0, n1, ..]) = net();
     net.send(us(0), n0, n1, "first".into());
     net.send(us(300), n0, n1, "second".into());
-    // The second message is dequeued at 100.0 ms, and its remaining 0.3 ms rounds down to zero.
+    // The second message is due at 100.3 ms, and is dequeued at 100.0 ms. The receiver's sleep of 0.3 ms rounds down to
+    // zero.
     assert_eq!(arrivals(&mut net, ms(100)), ["first", "second"]);
 }
 
@@ -83,6 +91,8 @@ fn sleep_is_rounded_down_to_whole_milliseconds() {
 fn partition_is_checked_when_a_message_is_dequeued() {
     let (mut net, [n0, n1, ..]) = net();
     let blocked = BTreeMap::from([(n1, BTreeSet::from([n0]))]);
+    // The receiver dequeues the first message at once, before the partition begins. It dequeues the second message at
+    // 100 ms, during the partition.
     net.send(ms(0), n0, n1, "taken before".into());
     net.send(ms(1), n0, n1, "taken during".into());
     let cut = net.faults().borrow_mut().cut(blocked);
@@ -214,8 +224,8 @@ fn loss_and_duplication_rates_match_their_probabilities() {
     );
 }
 
-/// Returns the same network as [`net`] in reordering mode, in which each message between servers is delivered
-/// independently.
+/// Returns the same network as [`net`], but in reordering mode. In this mode, a message between servers never waits
+/// behind another message. The `InFlight` handle gives access to the undelivered messages.
 fn reordering_net() -> (Net, [EndpointId; 4], InFlight) {
     let (net, ids) = net();
     let in_flight = InFlight::default();

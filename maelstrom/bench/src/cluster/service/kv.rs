@@ -8,7 +8,7 @@ use super::Service;
 use crate::edn::Value;
 use crate::seed::ChaCha8Rng;
 
-/// A key as its JSON text. Any value can be a key, and `1`, `1.0` and `"1"` are three different keys.
+/// The JSON text of a key. Any JSON value can be a key. For example, `1`, `1.0` and `"1"` are three different keys.
 pub(super) type Key = String;
 
 /// A request to a key-value store. Missing fields default to `null`.
@@ -29,12 +29,12 @@ enum Action {
         from: Json,
         to: Json,
         create_if_not_exists: bool,
-        /// Whether the error message for a mismatch (code 22) prints `from` as EDN, with strings in quotes.
+        /// Whether the error message for a failed comparison (code 22) puts `from` in quotes if it is a string.
         quotes_strings: bool,
     },
 }
 
-/// The response to a request, and the value that the request writes, if any. The written value may equal the old value.
+/// The effect of a request: the response to send, and the value to write, if any. That value may equal the old value.
 pub(super) type Effect = (Json, Option<Json>);
 
 impl Request {
@@ -63,8 +63,8 @@ impl Request {
         })
     }
 
-    /// Adapts the request to `lww-kv`, where a compare-and-set never creates a key and its error text does not quote
-    /// strings.
+    /// Adapts the request to `lww-kv`, the last-write-wins service. In that service, a compare-and-set never creates a
+    /// key, and the error message does not put `from` in quotes.
     pub fn for_lww_kv(mut self) -> Request {
         if let Action::Cas {
             create_if_not_exists,
@@ -122,7 +122,8 @@ fn error_response(code: u32, text: &str) -> Effect {
     (error, None)
 }
 
-/// Formats a value like Clojure's `str`: strings without quotes, and everything else as EDN.
+/// Formats a value as Clojure's `str` does. `null` becomes the empty string, a string has no quotes, and any other
+/// value is printed as EDN.
 fn clojure_text(value: &Json) -> String {
     match value {
         Json::Null => String::new(),

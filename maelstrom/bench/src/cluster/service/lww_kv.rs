@@ -1,4 +1,5 @@
-//! `lww-kv`: a last-write-wins store with two replicas.
+//! `lww-kv`: a last-write-wins key-value store with two replicas. On every request, the store may *merge* one replica
+//! (the source) into the other (the destination).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,17 +12,17 @@ use super::Service;
 use super::kv::{Key, Request};
 use crate::seed::ChaCha8Rng;
 
-/// Whether merges between the replicas of `lww-kv` take effect.
+/// What happens to the result of a merge between the replicas of `lww-kv`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Merges {
-    /// Every merge is lost, so the replicas never converge and a read may be stale at any time. This matches Maelstrom,
-    /// which merges the replicas on every request, but then overwrites the merged state with the result of applying the
-    /// request to the pre-merge state.
+    /// Every merge is lost, so the replicas never converge and a read may be stale at any time. This matches
+    /// Maelstrom's behavior. Its code computes a merge on every request, but applies the request to the state from
+    /// before the merge. The resulting state then overwrites the merged state.
     #[default]
     Lost,
-    /// A merge is kept unless its destination replica also serves the request. This seems to be what Maelstrom's code
-    /// intends. Replicas converge after a few requests.
+    /// Merges are kept, so the replicas converge after a few requests. This seems to be what Maelstrom's code intends.
+    /// There is one exception: a merge is lost if its destination is the replica that serves the request.
     Kept,
 }
 
@@ -30,6 +31,7 @@ impl FromStr for Merges {
 
     fn from_str(name: &str) -> Result<Merges, String> {
         match name {
+            // "upstream" stands for the behavior of the original Maelstrom.
             "upstream" => Ok(Merges::Lost),
             "merging" => Ok(Merges::Kept),
             _ => Err("must be one of upstream, merging".to_owned()),
@@ -46,11 +48,11 @@ impl fmt::Display for Merges {
     }
 }
 
-/// A store with two replicas. Every request makes three independent random choices: the source replica of a merge, the
-/// destination replica, and the replica that serves the request. The request sees the state from before the merge.
-/// [`Merges`] determines whether the merge is kept.
+/// A store with two replicas. For every request, the store makes three independent random choices: the source of a
+/// merge, the destination of that merge, and the replica that serves the request. The request sees the state from
+/// before the merge. [`Merges`] determines whether the merge is kept.
 ///
-/// Maelstrom documents five replicas, but implements two.
+/// Maelstrom's documentation mentions five replicas, but its code has two.
 #[derive(Clone, Debug, Default)]
 pub struct LwwKv {
     replicas: [Replica; 2],
@@ -94,7 +96,8 @@ impl LwwKv {
         }
     }
 
-    /// Merges the entries of `source` into `destination`. The later entry wins, and `source` wins ties.
+    /// Merges the entries of `source` into `destination`. For each key, the entry with the higher timestamp wins, and
+    /// `source` wins ties. Does nothing if `source` equals `destination`.
     fn merge(&mut self, source: usize, destination: usize) {
         let Ok([source, destination]) = self.replicas.get_disjoint_mut([source, destination])
         else {

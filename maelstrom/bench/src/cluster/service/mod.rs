@@ -1,8 +1,8 @@
-//! Maelstrom's services: the stores and the timestamp oracle that nodes may use.
+//! Maelstrom's services: three key-value stores and a timestamp oracle, which nodes may use.
 //!
-//! Each service is a state machine: one request in, one response out. The network adds queues, latency and
-//! `in_reply_to`, so the same services serve real processes and simulated nodes. The caller supplies the random number
-//! generator, so that a run can be replayed.
+//! Each service is a state machine that takes one request and returns one response. Queuing, latency and the
+//! `in_reply_to` field are left to the network. The same services therefore work for both real processes and simulated
+//! nodes. The caller supplies the random number generator, so that a run can be replayed.
 //!
 //! | id | guarantee |
 //! |---|---|
@@ -29,18 +29,20 @@ use crate::seed::ChaCha8Rng;
 
 /// A service on the network.
 pub trait Service {
-    /// Returns the response to the request `body` from the node `requester`. The caller adds `in_reply_to`. Returns
-    /// `None` for a request of an unknown type, which gets no response.
+    /// Handles a request and returns the response. `requester` is the node that sent the request. The caller adds
+    /// `in_reply_to` to the response. Returns `None` if the request's type is unknown, because such a request gets no
+    /// response.
     fn handle(&mut self, requester: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json>;
 }
 
-/// The names under which nodes reach the services.
+/// The names that nodes use to address the services.
 pub const NAMES: [&str; 4] = ["lin-kv", "lin-tso", "lww-kv", "seq-kv"];
 
 /// The service configuration for a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ServiceOptions {
-    /// Whether merges between the replicas of `lww-kv` take effect.
+    /// Whether `lww-kv` keeps or loses the result when it merges its two replicas. By default the result is lost, as in
+    /// Maelstrom.
     pub lww_kv: Merges,
 }
 

@@ -1,17 +1,18 @@
-//! `seq-kv`: all requesters see the same sequence of states, but each requester may lag behind.
+//! `seq-kv`, the sequentially consistent key-value service. All *requesters* (the nodes that use the service) see the
+//! same sequence of states, but each requester may lag behind.
 //!
-//! The store's states are numbered, starting with the empty state 0. Each requester (a node that uses the store) has an
-//! **index**, which is the number of the last state that it saw. The requester's next request is evaluated on a random
-//! state between that index and the newest state. If the request would change that state, the request is evaluated
-//! again on the newest state and creates a new state. All changes therefore have a total order, and a requester sees
+//! The store's states are numbered, starting with the empty state 0. A requester's *index* is the number of the last
+//! state that it saw. The store evaluates the requester's next request on a random state, from that index up to the
+//! newest state. If the request would change the chosen state, the store discards the result, applies the request to
+//! the newest state instead, and so creates a new state. All changes therefore have a total order, and a requester sees
 //! its own changes.
 //!
-//! Only the newest [`RETAINED_STATES`] states are kept, in a ring buffer. As in Maelstrom, the number of a discarded
-//! state refers to the newer state that now occupies its slot. A requester that lags that far behind may therefore see
-//! a recent state first and an older state afterward.
+//! Maelstrom keeps only the newest [`RETAINED_STATES`] states, in a ring buffer, and this store behaves the same way. A
+//! request for a discarded state gets the newer state that now occupies the same slot. A requester whose index points
+//! to a discarded state may therefore see a recent state first, and an older state afterward.
 //!
-//! All states share one multiversion store. Each key keeps every value that is visible in a retained state, with the
-//! number of the state that wrote it. A request costs O(log keys).
+//! The states are not stored as separate copies. Instead, each key has a list of *versions*: the values that the key
+//! has in the retained states. A request takes O(log n) time for n keys.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -30,10 +31,11 @@ pub const RETAINED_STATES: u64 = 32;
 pub struct SeqKv {
     /// The number of the newest state, which equals the number of requests that created a state.
     pub(super) newest_state: u64,
-    /// The values of each key, oldest first, each with the number of the state that wrote it.
+    /// The versions of each key, oldest first. A version is a pair `(state, value)`, where `state` is the number of the
+    /// state that wrote the value.
     versions: BTreeMap<Key, VecDeque<(u64, Json)>>,
-    /// The key that each recent state wrote, oldest first, or `None` for a state that equals its predecessor. Has fewer
-    /// than `RETAINED_STATES` entries.
+    /// The key that each retained state wrote, or `None` if the state wrote nothing. The entries are in state order,
+    /// and the oldest retained state has no entry.
     written_keys: VecDeque<Option<Key>>,
     /// The index of each requester. A requester without an entry has index 0.
     requester_indices: BTreeMap<String, u64>,
@@ -63,7 +65,8 @@ impl SeqKv {
         self.requester_indices.get(requester).copied().unwrap_or(0)
     }
 
-    /// Maps `index` to a retained state: the state itself, or the state that has replaced it in the ring buffer.
+    /// Returns `index` if the state with that number is still retained. Otherwise returns the number of the state that
+    /// has replaced it in the ring buffer.
     fn retained_state(&self, index: u64) -> u64 {
         let retained_count = (self.newest_state + 1).min(RETAINED_STATES);
         self.newest_state - (self.newest_state - index) % retained_count
@@ -124,7 +127,7 @@ mod tests {
             kv.handle("n0", &body, &mut rng);
         }
         let version_count: usize = kv.versions.values().map(VecDeque::len).sum();
-        // Seven keys in the oldest state, and one write for each later state.
+        // The oldest retained state has one version for each of the seven keys, and each later state adds one version.
         assert_eq!(version_count as u64, 7 + RETAINED_STATES - 1);
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of the documented behavior of the services.
+//! Tests that the built-in services (`lin-kv`, `lin-tso`, `lww-kv` and `seq-kv`) behave as documented.
 
 mod models;
 mod seq_kv;
@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use super::*;
 use crate::seed::Seed;
 
-/// A client of one service, with the service's random number generator.
+/// A test client that calls one service directly. It owns the service and the service's random number generator.
 struct TestClient<S> {
     service: S,
     rng: ChaCha8Rng,
@@ -61,7 +61,8 @@ impl<S: Service + Default> TestClient<S> {
 }
 
 impl TestClient<LwwKv> {
-    /// Creates a client of an `lww-kv` whose replicas merge. By default, merges are lost, as in Maelstrom.
+    /// Creates a client of an `lww-kv` whose two replicas merge their data. The default `lww-kv` discards the result of
+    /// every merge, as Maelstrom's does, so its replicas never converge.
     fn merging(seed: u64) -> TestClient<LwwKv> {
         TestClient {
             service: LwwKv::new(Merges::Kept),
@@ -194,7 +195,7 @@ fn lww_kv_cas_never_creates_a_key() {
 fn lww_kv_replicas_never_converge() {
     for seed in 0..50 {
         let mut kv = TestClient::<LwwKv>::new(seed);
-        // Write often enough that both replicas have a value.
+        // Each write goes to one of two replicas at random. Write often enough that both replicas have a value.
         for value in 0..20 {
             kv.write("n0", "k", value);
         }
@@ -211,7 +212,7 @@ fn lww_kv_merge_can_lose_an_acknowledged_write() {
         let mut kv = TestClient::merging(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
-        // After many more requests, the replicas agree.
+        // Every request triggers a merge, so the replicas agree after many more requests.
         for _ in 0..50 {
             kv.read("n0", "k");
         }
@@ -222,10 +223,13 @@ fn lww_kv_merge_can_lose_an_acknowledged_write() {
 
 #[test]
 fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
-    // The first request writes to an empty store, so merges do not matter. The read sees the value if and only if the
-    // same replica serves both requests.
+    // The store is empty before the write, so the write's merge has no effect. The read sees the value if and only if
+    // the same replica serves both requests.
     for seed in 0..200 {
         for mut kv in [TestClient::new(seed), TestClient::merging(seed)] {
+            // Predict the service's random choices with an identical generator. For each request, the service samples
+            // three replicas: the source of a merge, the destination of that merge, and the replica that serves the
+            // request.
             let mut mirror_rng = Seed(seed).stream("service");
             let mut sample = || mirror_rng.random_range(0..2usize);
             let (_, _, writer) = (sample(), sample(), sample());
@@ -277,7 +281,7 @@ fn lww_kv_cas_error_does_not_quote_strings() {
         (json!("x"), "current value 2 is not x"),
         (json!(null), "current value 2 is not "),
     ] {
-        // Repeat until a replica that has the value responds.
+        // Each request goes to a random replica. Repeat until the compare-and-set reaches a replica that has the value.
         let texts = (0..100).map(|_| {
             kv.write("n0", "k", 2);
             let body = json!({ "type": "cas", "key": "k", "from": from, "to": 0 });

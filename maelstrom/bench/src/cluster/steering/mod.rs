@@ -1,8 +1,9 @@
-//! Steering: commands that control a run in progress, entered interactively or read from a schedule.
+//! Steering lets a user control a run while it is in progress. The commands are entered interactively, or read from a
+//! file called a *schedule*.
 //!
 //! A steered run uses the same runner, network and checker as any other run, but its nemesis and generator also accept
-//! [`Command`]s. Each executed command is recorded as one line of a schedule, with its time in seconds since the start
-//! of the history:
+//! [`Command`]s. Each executed command is recorded as one line of a schedule. The field `at` is the command's time, in
+//! seconds since the start of the history:
 //!
 //! ```text
 //! {"at":3.2,"do":"kill","node":"n3"}
@@ -10,7 +11,9 @@
 //! {"at":9,"do":"stop"}
 //! ```
 //!
-//! A [`Schedule`] replays a manual session by issuing the same commands at the same times.
+//! A [`Schedule`] replays an interactive session by issuing the same commands at the same times.
+//!
+//! In this module, a *server* is a node or a built-in service such as `lin-kv`.
 
 mod schedule;
 mod source;
@@ -37,7 +40,8 @@ pub type Person = InteractiveSteering;
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Command {
-    /// Sends a request to a node. The request is recorded in the history if the workload has a matching operation.
+    /// Sends a request to a node. The request is also recorded in the history if it is one of the workload's
+    /// operations.
     Request {
         /// The node.
         node: String,
@@ -69,7 +73,7 @@ pub enum Command {
     Cut {
         /// The groups.
         groups: Vec<Vec<String>>,
-        /// Whether the cut drops only the messages from the first group to the other groups.
+        /// If true, only messages from the first group to the other groups are dropped.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         one_way: bool,
     },
@@ -78,7 +82,7 @@ pub enum Command {
         /// The probability that a message is dropped, from 0 to 1.
         share: f64,
     },
-    /// Delivers messages between nodes twice.
+    /// Duplicates random messages between nodes.
     Duplicate {
         /// The probability that a message is duplicated, from 0 to 1.
         share: f64,
@@ -92,45 +96,45 @@ pub enum Command {
     },
     /// Ends all network faults. Killed or paused nodes are unaffected.
     Heal,
-    /// Holds a message between servers (nodes and services) until it is delivered manually.
+    /// Holds back a server-to-server message until a later command delivers it.
     Hold {
         /// The message.
         message: MessageName,
     },
-    /// Drops a message between servers.
+    /// Drops a server-to-server message.
     Drop {
         /// The message.
         message: MessageName,
     },
-    /// Delivers a message between servers immediately.
+    /// Delivers a server-to-server message immediately.
     Deliver {
         /// The message.
         message: MessageName,
     },
-    /// Sets the speed of time for the network, the clients and the workload's traffic, relative to real time. It does
-    /// not affect the clocks of real processes.
+    /// Slows down or freezes time for the network, the clients and the workload's generator. Nodes that run as real
+    /// processes keep their own clocks, which are unaffected.
     Pace {
-        /// The pace, from 0 to 1. At 0, time is frozen and each message between servers waits until it is delivered
-        /// manually.
+        /// The speed as a fraction of real time, from 0 to 1. At 0, time is frozen, and each server-to-server message
+        /// waits until a command delivers it.
         pace: f64,
     },
-    /// Delivers the oldest message in flight between servers.
+    /// Delivers the oldest server-to-server message that is in flight.
     Step,
-    /// Sets the rate at which the workload generates operations, in the unit of [`Workload::traffic`], which is usually
-    /// operations per second.
+    /// Sets the rate at which the workload generates operations. [`Workload::traffic`] defines the unit, which is
+    /// usually operations per second.
     ///
     /// [`Workload::traffic`]: crate::workload::Workload::traffic
     Traffic {
         /// The rate, or 0 for no traffic.
         rate: f64,
     },
-    /// Rewinds to an earlier time by replaying the run up to that point. Only simulated nodes support this command.
+    /// Rewinds to an earlier time by replaying the run up to that point. This works only if the nodes are simulated.
     Back {
         /// The time, in seconds since the start of the history. `None` rewinds to just before the last command.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         to: Option<f64>,
     },
-    /// Ends the main phase. Faults stop, the cluster recovers, and the workload's final phase follows.
+    /// Ends the run gracefully. Faults stop, the cluster recovers, and the workload performs its final operations.
     Stop,
 }
 
@@ -138,10 +142,10 @@ pub enum Command {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum MessageName {
-    /// The message with this number in the message log. It must be in flight.
+    /// The message that has this number in the run's message log. The message must be in flight.
     Number(u64),
-    /// The nth message on a link. Unlike a message number, this form also identifies the message in other runs. If the
-    /// message has not been sent yet, the command takes effect when it is sent.
+    /// The nth message from one server to another. Message numbers differ between runs, but this form also works in
+    /// other runs. If the message has not been sent yet, the command takes effect when the message is sent.
     OnLink {
         /// The sender.
         from: String,
@@ -202,6 +206,7 @@ impl Command {
                 require_fraction("share", *share)
             }
             Command::Delay { share, up_to_ms } => {
+                // `MILLISECONDS` is the upper limit for any latency or delay.
                 let error = format!("up_to_ms must be at most {MILLISECONDS}, not {up_to_ms}");
                 require(*up_to_ms <= MILLISECONDS.get(), error)?;
                 require_fraction("share", *share)

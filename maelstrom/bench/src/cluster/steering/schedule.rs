@@ -8,10 +8,10 @@ use serde_json::Value as Json;
 use super::{Command, IssuedCommand, Steering};
 use crate::limits::SECONDS_OR_RUNS;
 
-/// A command with its time, measured from the start of the history.
+/// A command and the time at which to execute it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ScheduledCommand {
-    /// The time at which the command is due.
+    /// The time at which the command is due, relative to the start of the run's history.
     pub at: Duration,
     /// The command.
     pub command: Command,
@@ -20,8 +20,8 @@ pub struct ScheduledCommand {
 impl ScheduledCommand {
     /// Formats the command as a line of a schedule, without the line break.
     pub fn to_line(&self) -> String {
-        // Round to microseconds, because the web page that controls a live simulated cluster issues commands with that
-        // precision. Coarser times would not replay exactly.
+        // Round to microseconds, because commands from the interactive web page have microsecond timestamps. A coarser
+        // time would not replay exactly.
         let at = (self.at.as_secs_f64() * 1e6).round() / 1e6;
         let command = serde_json::to_string(&self.command).expect("a command is plain data");
         format!("{{\"at\":{at},{}", &command[1..])
@@ -53,10 +53,11 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Creates a schedule from a list of commands. Commands that hold or drop a message are moved to time 0.
+    /// Creates a schedule from a list of commands. `Hold` and `Drop` commands are moved to time 0.
     pub fn new(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
-        // In a replay, a message may be sent earlier than in the original run. Holds and drops are therefore registered
-        // at time 0, and take effect when the message is sent.
+        // `Hold` and `Drop` each act on a specific message. A replay may send that message earlier than the original
+        // run did, so the command could come too late. These commands are therefore registered at time 0, and take
+        // effect when the message is sent.
         let commands = commands
             .into_iter()
             .map(|scheduled| match scheduled.command {
@@ -69,7 +70,7 @@ impl Schedule {
         Schedule::exact(commands)
     }
 
-    /// Creates a schedule that keeps the time of every command, for an exact replay.
+    /// Creates a schedule for an exact replay. Unlike `new`, this function moves no commands to time 0.
     pub fn exact(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
         let mut commands: Vec<ScheduledCommand> = commands.into_iter().collect();
         commands.sort_by_key(|command| command.at);
@@ -79,7 +80,7 @@ impl Schedule {
         }
     }
 
-    /// Returns a schedule with different commands and the same network setting.
+    /// Returns a schedule of `commands` that keeps this schedule's `is_on_maelstrom_network` setting.
     pub(crate) fn with_commands(&self, commands: Vec<ScheduledCommand>) -> Schedule {
         Schedule {
             is_on_maelstrom_network: self.is_on_maelstrom_network,
@@ -87,14 +88,14 @@ impl Schedule {
         }
     }
 
-    /// Makes the run deliver messages as Maelstrom does, one at a time per receiver, so that its metrics are comparable
-    /// with those of a run without a schedule. By default, a run with a schedule delivers each message independently,
-    /// as an interactive run does.
+    /// Makes the run deliver messages as Maelstrom does: one at a time per receiver. By default, a run with a schedule
+    /// delivers each message independently. Use this method to get metrics that are comparable with the metrics of an
+    /// ordinary run, which has no schedule.
     ///
     /// # Errors
     ///
-    /// Returns an error if a command acts on messages in flight, which Maelstrom's network does not support. The error
-    /// quotes the command.
+    /// Returns an error if a command acts on messages in flight, because Maelstrom's network does not support such
+    /// commands. The error quotes the command.
     pub fn on_maelstrom_network(self) -> Result<Schedule, String> {
         let acts_on_messages = |scheduled: &&ScheduledCommand| {
             matches!(
@@ -116,8 +117,8 @@ impl Schedule {
         })
     }
 
-    /// Parses a schedule with one command per line, for a cluster that consists of `nodes`. Ignores empty lines and
-    /// lines that start with `#`.
+    /// Parses a schedule with one command per line. `nodes` lists the names of the cluster's nodes. Empty lines and
+    /// lines that start with `#` are ignored.
     ///
     /// # Errors
     ///
@@ -134,8 +135,8 @@ impl Schedule {
         Ok(Schedule::new(commands.collect::<Result<Vec<_>, _>>()?))
     }
 
-    /// Checks that no command sets a traffic rate above `max`. The limit exists because simulated time advances only as
-    /// fast as the operations can be computed.
+    /// Checks that no command sets a traffic rate above `max`, and returns the schedule unchanged. The limit exists
+    /// because a simulation must compute every operation, so a very high rate would make the simulation too slow.
     ///
     /// # Errors
     ///

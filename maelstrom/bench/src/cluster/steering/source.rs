@@ -1,4 +1,5 @@
-//! The sources of the commands that control a run in progress.
+//! Defines the sources of steering commands. A steering command controls a run that is in progress, for example by
+//! killing a node.
 
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
@@ -9,20 +10,22 @@ use super::Command;
 
 /// A source of commands.
 pub trait Steering {
-    /// Returns the next command that is due at `now`, measured from the start of the history.
+    /// Returns the next command if it is due. `now` is the time since the start of the run's history.
     fn next(&mut self, now: Duration) -> Option<IssuedCommand>;
 
     /// Returns the due time of the next command, if known.
     fn next_at(&self) -> Option<Duration>;
 
-    /// Returns whether the commands are entered interactively. If so, the run continues when a node exits, and an
-    /// interrupt ends the main phase as [`Command::Stop`] does.
+    /// Returns whether a user enters the commands interactively. An interactive run continues even if a node exits.
+    /// Also, Ctrl-C acts like [`Command::Stop`] in an interactive run: it ends the main phase, in which clients send
+    /// requests.
     fn is_interactive(&self) -> bool {
         false
     }
 
-    /// Returns whether each message between servers must be delivered independently, so that commands can hold, drop
-    /// and deliver it. Otherwise, the run uses Maelstrom's delivery order.
+    /// Returns whether this source needs to hold, drop or deliver individual messages between servers. If true, the
+    /// network delivers each message independently of the others. If false, the network delivers messages in the same
+    /// order as Maelstrom does.
     fn controls_messages(&self) -> bool {
         true
     }
@@ -42,9 +45,10 @@ pub struct IssuedCommand {
 pub enum Response {
     /// The command was executed.
     Done,
-    /// The command was refused for this reason.
+    /// The command was refused. The string gives the reason.
     Refused(String),
-    /// The body of a node's reply, which may be a protocol error.
+    /// The command sent a request to a node, and this is the body of the node's reply. The reply may be an error
+    /// message.
     Reply(Json),
     /// The node did not reply in time, so the outcome of the request is unknown.
     Timeout,
@@ -54,8 +58,8 @@ pub enum Response {
 pub struct InteractiveSteering(Receiver<IssuedCommand>);
 
 impl InteractiveSteering {
-    /// Creates the source and its sender. After each send, the caller must wake the host that runs the nodes, so that
-    /// the run notices the command.
+    /// Creates the source, and a `Sender` for passing commands to it. The run does not wake up by itself when a command
+    /// arrives. After each send, the caller must therefore wake the `Host`, which runs the nodes.
     pub fn new() -> (Sender<IssuedCommand>, InteractiveSteering) {
         let (sender, receiver) = channel();
         (sender, InteractiveSteering(receiver))

@@ -1,4 +1,4 @@
-//! Parses `messages.jsonl`, which records each message and its fate, such as received or lost.
+//! Parses `messages.jsonl`, the log that records each message and its *fate*: whether it was received, lost and so on.
 
 use std::borrow::Cow;
 
@@ -7,8 +7,8 @@ use serde_json::value::RawValue;
 
 use crate::net::Fate;
 
-/// An event as a JSON array. Every event starts with its time and the message ID. A send event continues with the
-/// sender, receiver, operation and body. In other events, the third field is the fate, which defaults to `received`.
+/// An event in the log, written as a JSON array. A send is `[time, message ID, sender, receiver, operation, body]`. Any
+/// other event is `[time, message ID, fate]`, where a missing fate means `received`.
 #[derive(Deserialize)]
 struct Line<'a>(
     i64,
@@ -19,7 +19,7 @@ struct Line<'a>(
     #[serde(borrow, default)] Option<&'a RawValue>,
 );
 
-/// The log line that records the start time of the history.
+/// The log line that records when the run's history of client operations began.
 #[derive(Deserialize)]
 struct Origin {
     origin: i64,
@@ -28,7 +28,7 @@ struct Origin {
 /// A line of the message log. Times are in microseconds since the network started.
 #[derive(Debug)]
 pub enum MessageEvent<'a> {
-    /// The history began at this time.
+    /// The history of client operations began at this time.
     HistoryBegan(i64),
     /// A message was sent.
     Sent {
@@ -40,12 +40,12 @@ pub enum MessageEvent<'a> {
         src: Cow<'a, str>,
         /// The receiver.
         dest: Cow<'a, str>,
-        /// The history index of the operation that caused the message, if known.
+        /// The history index of the client operation that caused the message, if known.
         operation: Option<usize>,
         /// The body.
         body: &'a str,
     },
-    /// A message was received, dropped or duplicated.
+    /// A message was received or dropped. This variant is also used when the network duplicates a message.
     Ended {
         /// The time.
         at: i64,
@@ -57,7 +57,7 @@ pub enum MessageEvent<'a> {
 }
 
 impl<'a> MessageEvent<'a> {
-    /// Parses a line. Returns `None` if the line has a fate that this version of Eddy does not recognize.
+    /// Parses a line. Returns `Ok(None)` if the line names a fate that this version of the parser does not know.
     ///
     /// # Errors
     ///

@@ -1,7 +1,10 @@
-//! Fault intervals: the time from the injection of each fault to its repair.
+//! Computes *fault intervals*. An interval lasts from the injection of a fault until the nemesis *repairs* the fault,
+//! for example by healing a partition or restarting a node.
 //!
-//! [`Faults`] builds the intervals from the nemesis's history entries, one entry at a time, during or after a run. No
-//! other code reads these entries.
+//! [`Faults`] builds the intervals from the nemesis's history entries, one entry at a time, during or after a run. All
+//! other code uses the intervals instead of parsing the entries.
+//!
+//! The nemesis records each action in two entries: a *request* followed by a *result*.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +17,8 @@ use crate::text::shortened;
 /// The maximum length of `FaultInterval::place`, in characters.
 const MAX_PLACE_CHARS: usize = 120;
 
-/// The kinds of faults whose history entries are not named `start-<name>` and `stop-<name>`.
+/// The fault kinds with irregular operation names. For all other kinds, the operations are named `start-<name>` and
+/// `stop-<name>`.
 const IRREGULAR_KINDS: [FaultKind; 4] = [
     ("kill", "kill", "start"),
     ("pause", "pause", "resume"),
@@ -22,11 +26,11 @@ const IRREGULAR_KINDS: [FaultKind; 4] = [
     ("slow nodes", "slow", "recover-speed"),
 ];
 
-/// The name of a fault, and the `:f` of the entries that start and repair it.
+/// The name of a fault kind, the operation (Jepsen's `:f`) that starts such a fault, and the operation that repairs it.
 type FaultKind = (&'static str, &'static str, &'static str);
 
-/// The kinds of faults with their colors, in the order of plot legends. User-defined faults are not listed, and sort
-/// after these kinds.
+/// The built-in fault kinds and their colors in plots. Plot legends list the kinds in this order, followed by any
+/// user-defined kinds.
 pub const COLORS: [(&str, &str); 9] = [
     ("partition", "#E9DCA0"),
     ("kill", "#E9A4A0"),
@@ -46,19 +50,20 @@ pub struct FaultInterval {
     pub name: Cow<'static, str>,
     /// The history index of the entry that started the fault.
     pub index: usize,
-    /// The history index of the entry that repaired the fault, or `None` if it is still active.
+    /// The history index of the entry that repaired the fault, or `None` if the fault is still active.
     pub repair: Option<usize>,
     /// The time at which the fault began.
     pub from: Duration,
-    /// The time at which the fault was repaired, or the end of the history if it never was.
+    /// The time at which the fault was repaired. For a fault that was never repaired, this is the end of the history.
     pub to: Duration,
-    /// The fault's effect, as recorded in the history.
+    /// The fault's effect as the history records it, such as `{"n1" :killed}`.
     pub effect: Value,
     /// The nodes that the fault affected directly, or empty if it affected the whole network.
     pub nodes: Vec<String>,
-    /// For a partition, maps each receiver to the senders that it was cut off from.
+    /// For a partition, maps each node to the nodes that it could not receive messages from. Empty for other faults.
     pub blocked: BTreeMap<String, BTreeSet<String>>,
-    /// The fault's location in a few words, such as `n1, n3` or `n0, n1 | n2`.
+    /// A short description of where the fault occurred, such as `n1, n3` for two nodes or `n0, n1 | n2` for a
+    /// partition.
     pub place: String,
 }
 
@@ -104,15 +109,15 @@ impl FaultInterval {
 /// The faults of a run so far.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
-    /// The intervals that later entries can still change: those of active faults and of faults that were just repaired.
+    /// The intervals that later entries can still change. These belong to active faults, and to faults that were just
+    /// repaired.
     intervals: Vec<FaultInterval>,
-    /// The completed intervals. They are kept separately so that the cost of processing an entry does not grow with the
-    /// length of the run.
+    /// The intervals that can no longer change. They are kept separately so that the cost of processing an entry does
+    /// not grow with the length of the run.
     completed: Vec<FaultInterval>,
-    /// The function (`:f`) and index of the last nemesis entry, if it was a request. The nemesis records each action in
-    /// two entries: a request and a result.
+    /// The operation name (`:f`) and history index of the request that is waiting for its result, if any.
     pending_request: Option<(String, usize)>,
-    /// For each kind, the number of starts minus the number of repairs.
+    /// For each fault kind, the number of starts minus the number of repairs.
     active_counts: BTreeMap<String, usize>,
 }
 
@@ -173,7 +178,8 @@ impl Faults {
     /// Processes an entry that repairs the fault `name`. If `entry` is a result, `request` is the index of the matching
     /// request entry. If `entry` is itself the request, `request` is `None`.
     fn end_fault(&mut self, name: &str, entry: &Operation, request: Option<usize>) {
-        // End a kill or a pause per node, because one node can be restarted or resumed while others are still stopped.
+        // Kills and pauses end separately for each node, because one node can be restarted or resumed while others are
+        // still stopped.
         let targets_nodes = |fault: &FaultInterval| {
             let is_stopped = ["kill", "pause"].contains(&name) && !fault.nodes.is_empty();
             fault.name == name && fault.repair.is_none() && is_stopped
@@ -182,8 +188,8 @@ impl Faults {
             return self.end_for_nodes(name, &affected_nodes(&entry.value), entry);
         }
         if request.is_none() {
-            // A repair entry does not identify its fault, so overlapping faults of one kind all last until the final
-            // repair.
+            // A repair entry does not say which fault it repairs. If several faults of one kind overlap, they all end
+            // at the last repair.
             let active_count = self.active_counts.entry(name.to_owned()).or_default();
             *active_count = active_count.saturating_sub(1);
             if *active_count > 0 {
@@ -197,7 +203,8 @@ impl Faults {
         }
     }
 
-    /// Ends a kind of fault on some nodes. Nodes that were affected and repaired together share an interval.
+    /// Ends the active faults of kind `name` on the given nodes. If a fault also affects other nodes, its interval is
+    /// split in two, and the part for those other nodes stays active.
     fn end_for_nodes(&mut self, name: &str, nodes: &[String], entry: &Operation) {
         let mut ended_intervals = Vec::new();
         self.intervals.retain_mut(|fault| {
@@ -247,7 +254,8 @@ pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
     faults.intervals(end)
 }
 
-/// Returns the nodes in a fault's record. The record maps each node to its new state, as in `{"n1" :killed}`.
+/// Returns the nodes that a fault affects. `record` is the value of the fault's history entry. It maps each node to its
+/// new state, as in `{"n1" :killed}`.
 fn affected_nodes(record: &Value) -> Vec<String> {
     let names = record.as_map().into_iter().flatten();
     let names: Vec<String> = names.filter_map(|(node, _)| node_name(node)).collect();
@@ -258,7 +266,8 @@ fn node_list(nodes: &[String]) -> String {
     shortened(&nodes.join(", "), MAX_PLACE_CHARS)
 }
 
-/// Returns each receiver's blocked senders, from a record such as `[:isolated {"n1" #{"n2"}}]`.
+/// Maps each node to the nodes that it cannot receive messages from. `record` is the value of a partition's history
+/// entry, such as `[:isolated {"n1" #{"n2"}}]`.
 fn blocked_senders(record: &Value) -> BTreeMap<String, BTreeSet<String>> {
     let isolated = record.as_seq().and_then(|record| record.last()?.as_map());
     let isolated = isolated.into_iter().flatten();
@@ -284,7 +293,8 @@ fn sorted_names<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> 
 }
 
 /// Describes a partition by grouping the nodes that are cut off from the same senders. Two groups that are cut off from
-/// each other are written `n0, n1 | n2`.
+/// each other are written as in `n0, n1 | n2`. Any other partition is written as in `n1 without n2`, which means that
+/// n1 cannot receive from n2.
 fn describe_partition(blocked: &BTreeMap<String, BTreeSet<String>>) -> String {
     let mut groups: BTreeMap<Vec<String>, Vec<String>> = BTreeMap::new();
     for (receiver, senders) in blocked {
@@ -343,6 +353,7 @@ mod tests {
              nemesis info stop-disk-full nil
              0 invoke read nil",
         );
+        // The entries are 10 ms apart.
         let intervals = fault_intervals(&history);
         let summaries: Vec<_> = intervals
             .iter()
@@ -378,6 +389,7 @@ mod tests {
         }
         let intervals = faults.intervals(history.end());
         let repairs: Vec<_> = intervals.iter().map(|fault| fault.repair).collect();
+        // The last of a round's four entries is the result of `stop-partition`.
         let results: Vec<_> = (0..100).map(|round| Some(4 * round + 3)).collect();
         assert_eq!(repairs, results);
     }
@@ -393,6 +405,7 @@ mod tests {
              nemesis info start {\"n2\" :started, \"n3\" :started}
              0 invoke read nil",
         );
+        // The entries are 10 ms apart.
         let summaries: Vec<_> = fault_intervals(&history)
             .iter()
             .map(|i| format!("{} {:?} {:?}", i.place, i.from, i.to))

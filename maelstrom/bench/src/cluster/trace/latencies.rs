@@ -1,4 +1,4 @@
-//! Operation latencies for plots.
+//! Collects the latencies of a history's operations, so that they can be plotted.
 
 use std::collections::BTreeMap;
 
@@ -9,17 +9,18 @@ use crate::history::{History, Kind};
 /// The timing of a completed operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Timing {
-    /// The index of its invocation.
+    /// The history index of the operation's invocation.
     pub index: usize,
-    /// The time of its invocation, in seconds.
+    /// The time of the invocation, in seconds.
     pub start_secs: f64,
     /// The operation's latency, in milliseconds.
     pub latency_ms: f64,
-    /// The type of its completion: `ok`, `fail` or `info`.
+    /// The type of the operation's completion: `ok`, `fail` or `info`.
     pub outcome: Kind,
 }
 
-/// Returns the completed operations, grouped by function (`:f`). Each group is in invocation order.
+/// Returns the timings of all completed operations, grouped by operation name (Jepsen's `:f`). Each group is in
+/// invocation order.
 pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
     let mut by_function: BTreeMap<&str, Vec<Timing>> = BTreeMap::new();
     for (invocation, completion) in history.pairs().filter_map(|(op, end)| Some((op, end?))) {
@@ -37,8 +38,8 @@ pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
     by_function
 }
 
-/// Returns a chart of the latencies of successful operations, in two groups: operations that overlap a fault, and all
-/// others. If `f` is given, only operations with that function name are included.
+/// Returns a chart of the latencies of successful operations. The chart separates the operations that overlap a fault
+/// from those that do not. If `f` is given, only operations with that name are included.
 pub fn latencies(
     title: &str,
     history: &History,

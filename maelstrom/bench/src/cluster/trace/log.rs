@@ -18,15 +18,15 @@ use crate::limits::Quota;
 /// The current version of the file format.
 const VERSION: u64 = 1;
 
-/// A line that a node wrote to stderr. State reports, which are lines such as `state {…}`, are excluded. They are
-/// recorded as a [`NodeState`](super::NodeState) instead.
+/// An ordinary line that a node wrote to stderr. Lines of the form `state {…}` are not included. They report the node's
+/// state, and are recorded as [`NodeState`](super::NodeState) values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogLine {
-    /// The time, in microseconds since the history began. It is negative during node startup, which precedes the
-    /// history.
+    /// When the line was written, in microseconds since the history began. The time is negative while the nodes are
+    /// starting, because the history begins after that.
     pub at_us: i64,
-    /// The ID of the first message sent after this line. It orders the line relative to messages with the same
-    /// timestamp.
+    /// The ID of the first message that was sent after this line was written. If the line and some messages have the
+    /// same timestamp, this ID tells which came first.
     pub next_message: u64,
     /// The name of the node.
     pub node: String,
@@ -40,9 +40,9 @@ impl LogLine {
         versioned::header(VERSION)
     }
 
-    /// Appends this line in the file's format, without the line break.
-    pub(crate) fn write_line(&self, line: &mut String) {
-        *line += &json!([self.at_us, self.next_message, self.node, self.text]).to_string();
+    /// Appends this log line to `out` as a JSON array, without a line break.
+    pub(crate) fn write_line(&self, out: &mut String) {
+        *out += &json!([self.at_us, self.next_message, self.node, self.text]).to_string();
     }
 }
 
@@ -51,19 +51,20 @@ impl LogLine {
 pub struct Log {
     /// The lines in chronological order.
     pub lines: Vec<LogLine>,
-    /// Whether the file reached its size limit, in which case later lines are only in the per-node log files in
+    /// Whether `logs.jsonl` reached its size limit. If so, the later lines are only in the per-node log files in
     /// `node-logs/`.
     pub is_truncated: bool,
 }
 
 impl Log {
-    /// Reads `logs.jsonl`. Ignores an incomplete last line, which a killed run can leave behind.
+    /// Reads `logs.jsonl`. Ignores the last line if it is incomplete, as it can be if the run was killed.
     ///
     /// # Errors
     ///
     /// Returns an error if the file cannot be read or has a newer format version.
     pub fn read(file: impl BufRead) -> Result<Log> {
         let mut lines = Vec::new();
+        // The closure returns the size of each line's text, which counts toward the size limit (the quota).
         let quota = versioned::read(file, "logs", VERSION, Quota::LOG, |line| {
             let (at_us, next_message, node, text): (_, _, _, String) = serde_json::from_str(line)?;
             let bytes = text.len();

@@ -1,8 +1,9 @@
 //! The messages of a run as a table. Each row holds a message, its fate (such as received or lost), and the client
 //! operation that caused it.
 //!
-//! A table is built from a run's message log, either all at once or line by line during the run, or from an in-memory
-//! journal. The log records the operation of each client request, and a reply inherits the operation of its request.
+//! A table has two possible sources: a run's message log (a file), or the network's in-memory `Journal`. The log can be
+//! read all at once, or line by line during the run. It records which operation each client request belongs to. A reply
+//! belongs to the same operation as its request.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -25,7 +26,7 @@ use crate::text::floor_char_boundary;
 /// Message bodies are truncated to this many bytes.
 const MAX_BODY_BYTES: usize = 16 * 1024;
 
-/// The body fields that the protocol defines. They never hold client data.
+/// The body fields that Maelstrom's protocol defines. They never hold client data.
 const PROTOCOL_FIELDS: [&str; 4] = ["type", "msg_id", "in_reply_to", "code"];
 
 /// A message.
@@ -35,7 +36,7 @@ pub struct MessageRow {
     pub id: u64,
     /// The send time, in microseconds since the history began.
     pub sent_us: i64,
-    /// The time at which the first copy of the message was received.
+    /// The time at which the message was first received, or `None` if it was never received.
     pub received_us: Option<i64>,
     /// The time at which the message was received or dropped, or `None` if it was still in flight at the end.
     pub ended_us: Option<i64>,
@@ -51,8 +52,9 @@ pub struct MessageRow {
     pub kind: usize,
     /// The history index of the operation that caused the message, if known.
     pub operation: Option<usize>,
-    /// The row of the first reply, if the message is a request that was answered.
+    /// The row index of the first reply, if the message is a request that was answered.
     pub answer: Option<usize>,
+    /// The byte range of the body in the table's `bodies`.
     body: Range<usize>,
 }
 
@@ -68,12 +70,14 @@ pub struct MessageTable {
     pub kinds: Vec<String>,
     /// The messages, in send order.
     pub rows: Vec<MessageRow>,
+    /// All message bodies, concatenated.
     bodies: String,
     endpoint_indices: foldhash::HashMap<String, usize>,
     kind_indices: foldhash::HashMap<String, usize>,
     requests: RequestIndex,
-    /// The ID of the first message. IDs are consecutive, so a message's row is its offset from this ID.
+    /// The ID of the first message. IDs are consecutive, so a message's row index is `id - first_id`.
     first_id: u64,
+    /// The time at which the history began, in microseconds. The times in the rows are relative to this time.
     origin_us: i64,
     is_truncated: bool,
 }
@@ -90,8 +94,8 @@ struct BodyHeader<'a> {
 }
 
 impl MessageTable {
-    /// Reads the log of a run. Ignores messages beyond the log's limits, and an incomplete last line, which a killed
-    /// run can leave behind.
+    /// Reads the message log of a run. Stops early if the log exceeds the limit on the number of messages or on their
+    /// total size. Ignores an incomplete last line, which a killed run can leave behind.
     ///
     /// # Errors
     ///
@@ -145,8 +149,8 @@ impl MessageTable {
         Ok(())
     }
 
-    /// Returns whether later messages are missing, because the log reached its limits or ends in the middle of a line.
-    /// If so, a message that is not in the table may still have been sent.
+    /// Returns whether the table lacks the last messages of the run. That happens if the log reaches its size limit or
+    /// ends in the middle of a line. In that case, a message may have been sent even though it is not in the table.
     pub fn is_truncated(&self) -> bool {
         self.is_truncated
     }
@@ -240,8 +244,8 @@ impl MessageTable {
         }
     }
 
-    /// Makes all times relative to the start of the history. The log records that start only after the messages that
-    /// initialize the nodes.
+    /// Makes all times relative to the start of the history. Existing rows must be adjusted, because the nodes'
+    /// initialization messages are logged before the start time is known.
     fn begin_history(&mut self, origin_us: i64) {
         let shift = origin_us - std::mem::replace(&mut self.origin_us, origin_us);
         for row in &mut self.rows {
@@ -273,7 +277,7 @@ impl MessageTable {
         [row.src, row.dest].map(|end| self.endpoints[end].as_str())
     }
 
-    /// Returns a phrase, for use in a sentence, that explains why a message did not arrive.
+    /// Explains why a message did not arrive. The result is a phrase that can be embedded in a sentence.
     pub fn fate(&self, row: &MessageRow) -> String {
         match row.fate {
             Some(Fate::Partitioned) => "a partition dropped the message".to_owned(),
@@ -289,8 +293,8 @@ impl MessageTable {
         row.src != row.dest && roles.all(|role| role != EndpointRole::Client)
     }
 
-    /// Returns two maps: from each client process number in the history to the name of its endpoint, such as `c3`, and
-    /// from each process number to the last node that the process contacted.
+    /// Returns two maps whose keys are the history's client process numbers. The first map gives the name of the
+    /// process's own endpoint, such as `c3`. The second map gives the last node that the process contacted.
     pub fn ends_of_processes(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
         let (mut requests, rows) = (BTreeMap::new(), self.rows.iter());
@@ -308,8 +312,8 @@ impl MessageTable {
         })
     }
 
-    /// Returns the display order of the endpoints: nodes, then services, then clients. Each group is sorted by the
-    /// letters of the name and then by its number.
+    /// Returns the indices of the endpoints in display order: nodes, then services, then clients. Each group is sorted
+    /// by name, with trailing numbers compared numerically.
     pub fn order(&self) -> Vec<usize> {
         let mut order: Vec<usize> = (0..self.endpoints.len()).collect();
         order.sort_by_key(|&endpoint| {
@@ -320,7 +324,7 @@ impl MessageTable {
     }
 }
 
-/// The role of an endpoint in pictures and lists. The variants are in display order.
+/// The role of an endpoint. Diagrams and lists show the roles in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EndpointRole {
     /// A node under test.
@@ -362,7 +366,7 @@ fn intern(
     }
 }
 
-/// Returns a key for natural sort order, such as `m20`, `n9`, `n10`.
+/// Returns a key that sorts names in natural order. For example, `m20` comes before `n9`, which comes before `n10`.
 fn sort_key(name: &str) -> (&str, Option<u64>, &str) {
     let letters = name.trim_end_matches(|c: char| c.is_ascii_digit());
     (letters, name[letters.len()..].parse().ok(), name)

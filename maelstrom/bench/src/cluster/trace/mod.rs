@@ -1,6 +1,6 @@
-//! The record of a run, for explanations, reports and pictures: its [messages](MessageTable), its
-//! [faults](fault_intervals), and the [states](NodeState) and [logs](Log) of its nodes. The operations are in the
-//! [history](crate::history).
+//! Records what happened during a run: the [messages](MessageTable), the [faults](fault_intervals), and each node's
+//! [states](NodeState) and [log](Log). Explanations, reports and pictures are built from this data. Client operations
+//! are recorded separately, in the [history](crate::history).
 
 mod events;
 mod faults;

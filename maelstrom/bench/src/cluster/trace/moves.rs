@@ -1,5 +1,6 @@
-//! Extracts the adversary's moves (attack steps) and observations from a history. The adversary is a fault that watches
-//! a run and attacks the apparent leader.
+//! Extracts the adversary's moves from a history. The adversary is a nemesis that watches a run and attacks the
+//! apparent leader. Here, a *move* is either a step of the attack or an event that the adversary observed, such as a
+//! change of leader.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,10 +8,10 @@ use std::time::Duration;
 use crate::history::{History, Process};
 use crate::nemesis::Adversary;
 
-/// A move or an observation of the adversary.
+/// A step of the attack, or an event that the adversary observed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AdversaryMove<'a> {
-    /// The time of the move, since the history began.
+    /// The time of the move, measured from the start of the history.
     pub at: Duration,
     /// A description of the move, in one or two sentences.
     pub text: &'a str,

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! After the version header, each line starts with a time (in microseconds since the history began) and a node name.
-//! The rest is either the node's full state, or `"+="` followed by a [change](glomers::state_change) to the previous
-//! state. Version 1 has only full states.
+//! The rest of the line is either the node's full state, or `"+="` followed by a [change](glomers::state_change) to the
+//! previous state. Version 1 has only full states.
 
 use std::collections::BTreeMap;
 use std::io::BufRead;
@@ -26,10 +26,10 @@ use crate::limits::Quota;
 /// The current version of the file format.
 const VERSION: u64 = 2;
 
-/// The marker that precedes a change, on stderr and in the file.
+/// The marker that precedes a change, both in a node's report on stderr and in `states.jsonl`.
 const CHANGE_MARKER: &str = "+=";
 
-/// The role names that denote a leader; see `docs/live.md`.
+/// A node is a leader if the `role` field of its state has one of these values. See `docs/live.md`.
 pub(crate) const LEADER_ROLES: [&str; 3] = ["leader", "primary", "coordinator"];
 
 /// The full state of a node, valid until the node's next report.
@@ -75,9 +75,11 @@ impl StateUpdate {
         json
     }
 
-    /// Applies the update to `latest`, and returns the update to store. `latest` is the node's previous state. A node's
-    /// first report is always stored as a full state. A later full state is stored as a change if the state is large
-    /// and only grew.
+    /// Applies this update to `latest`, the node's previous state. Returns the update to store, which may differ from
+    /// `self`.
+    ///
+    /// A node's first report is always stored as a full state. Later, a full state is converted to a change if the
+    /// state is large and nothing was removed from it.
     pub(crate) fn compact(self, latest: &mut LatestState) -> StateUpdate {
         let is_first = latest.as_str().is_empty();
         let change = match self {
@@ -112,6 +114,7 @@ pub struct StateReport {
     pub update: StateUpdate,
 }
 
+/// The raw fields of a line: the time, the node, either the full state or `"+="`, and the change that follows `"+="`.
 #[derive(Deserialize)]
 struct Line<'a>(
     i64,
@@ -164,7 +167,8 @@ pub struct StateLog {
 }
 
 impl StateLog {
-    /// Builds a log from full states. A large state that only grew is stored as a change.
+    /// Builds a log from full states. A large state is stored as a change if it only adds to or updates the node's
+    /// previous state.
     pub fn of(states: &[NodeState]) -> StateLog {
         let mut latest: BTreeMap<&str, LatestState> = BTreeMap::new();
         let reports = states
@@ -179,8 +183,8 @@ impl StateLog {
         }
     }
 
-    /// Reads `states.jsonl`. Ignores reports beyond the file's limits, and an incomplete last line, which a killed run
-    /// can leave behind.
+    /// Reads `states.jsonl`. Ignores the remaining reports once their number or total size exceeds `Quota::STATES`.
+    /// Also ignores an incomplete last line, which is left behind if the run is killed.
     ///
     /// # Errors
     ///
@@ -196,7 +200,7 @@ impl StateLog {
         Ok(StateLog { reports })
     }
 
-    /// Returns the reporting node's full state after each report.
+    /// Returns one item per report: the node's full state after that report.
     pub fn states(&self) -> impl Iterator<Item = NodeState> {
         let mut latest: BTreeMap<&str, LatestState> = BTreeMap::new();
         self.reports.iter().map(move |report| {
@@ -282,6 +286,7 @@ mod tests {
         }
         assert!(text.len() < 60 * states.len(), "{} bytes", text.len());
 
+        // Append an incomplete line, which must be ignored.
         let log = StateLog::read(format!("{text}[7,\"n0\",{{\"te").as_bytes()).unwrap();
         assert!(log.states().eq(states));
         assert_eq!(log.state_at("n\"1", -5), None);

@@ -1,4 +1,4 @@
-//! JSON Lines files whose first line gives their format version.
+//! Support for JSON Lines files that start with a header line. The header gives the file's format version.
 
 use std::io::BufRead;
 
@@ -17,9 +17,13 @@ pub(super) fn header(version: u64) -> String {
     format!("{{\"version\":{version}}}")
 }
 
-/// Passes each line after the header to `parse_entry`, which returns the entry's size in bytes. Returns the remaining
-/// quota. Ignores an incomplete last line and lines beyond the quota. `entry_name` is the word for the entries in error
-/// messages, such as "states".
+/// Reads a file, and passes each line after the header to `parse_entry`. That closure returns the size of the parsed
+/// entry in bytes.
+///
+/// `quota` limits the number and the total size of the entries, and reading stops early if the quota runs out. The
+/// function returns the unused part of the quota. An incomplete last line is ignored.
+///
+/// `entry_name` is what error messages call the entries, such as "states".
 ///
 /// # Errors
 ///

@@ -9,8 +9,8 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::Workload;
 
-/// The history key that marks a request that the adversary (a fault that attacks the leader) sent to a node that it had
-/// isolated. A correct node may leave such a request unanswered.
+/// The history key that marks a request to an isolated node. The *adversary*, a nemesis that attacks the leader,
+/// isolates a node and then sends it such requests. A correct node may leave them unanswered.
 pub(crate) const TO_ISOLATED_NODE: &str = "isolated?";
 
 /// The reasons, if any, why a history is too weak to support a verdict of `valid`.
@@ -20,8 +20,12 @@ pub struct EvidenceAnalysis {
     problems: Vec<String>,
 }
 
-/// Looks for problems that make a verdict of `valid` meaningless: no operations, operations of another workload, more
-/// than half of the requests unanswered, or no success in the final phase.
+/// Looks for problems that make a verdict of `valid` meaningless:
+///
+/// - The history has no operations.
+/// - The history contains operations of another workload.
+/// - More than half of the requests have an unknown outcome.
+/// - None of the final reads succeeded.
 pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     let mut problems = Vec::new();
     let name = workload.name();
@@ -61,8 +65,8 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
             counts.total()
         ));
     }
-    // Only the final phase (the reads after all faults have ended) reveals lost data, so one of its requests must
-    // succeed.
+    // The final phase consists of the reads after all faults have ended. Only these reads can reveal lost data, so at
+    // least one of them must succeed.
     let final_counts = count_outcomes(history, Operation::is_final);
     if final_counts.total() > 0 && final_counts.ok == 0 {
         problems.push(format!(
@@ -73,8 +77,8 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     EvidenceAnalysis { problems }
 }
 
-/// Counts the outcomes of the operations for which `is_counted` returns true. Skips operation types that can never
-/// complete with `ok`.
+/// Counts the outcomes of the operations for which `is_counted` returns true. Skips operations such as `crash`, which
+/// by design never complete with `ok`.
 fn count_outcomes(history: &History, is_counted: impl Fn(&Operation) -> bool) -> Counts {
     let mut counts = Counts::default();
     for (invocation, completion) in history.pairs() {

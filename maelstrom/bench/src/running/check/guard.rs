@@ -1,7 +1,8 @@
-//! Turns a checker's panic into a verdict.
+//! Catches a panic in a checker, and turns it into an error.
 //!
-//! Histories contain arbitrary node output, which may violate a checker's assumptions. The run's statistics and files
-//! must be kept even then. As in Maelstrom, a panic makes the workload's verdict unknown.
+//! Histories contain arbitrary node output, which may violate a checker's assumptions and make the checker panic.
+//! Catching the panic ensures that the run's statistics and files are still saved. As in Maelstrom, the workload's
+//! verdict is then unknown.
 
 use std::panic::{self, AssertUnwindSafe};
 
@@ -11,7 +12,7 @@ use crate::panics;
 /// Runs a checker, and turns a panic into an error with the panic's message. The panic hook still prints the source
 /// location to stderr.
 pub(super) fn catch_panic<T>(checker: impl FnOnce() -> T) -> Result<T, CheckerError> {
-    // Asserting unwind safety is fine: a checker only reads the history, so a panic cannot leave anything
+    // `AssertUnwindSafe` is justified: a checker only reads the history, so a panic cannot leave anything
     // half-modified.
     panic::catch_unwind(AssertUnwindSafe(checker))
         .map_err(|payload| CheckerError::new(panics::message(&*payload)))

@@ -1,5 +1,5 @@
-//! Re-exports the [checkers](eddy_judge::check), and adds the analysis of a whole run, which depends on the workload
-//! and its settings.
+//! Re-exports the [checkers](eddy_judge::check), and adds the analysis of a whole run. That analysis depends on the
+//! run's workload and settings.
 
 pub mod evidence;
 pub(crate) mod explanation;

@@ -1,4 +1,4 @@
-//! Rewrites explanations so that they refer to clients and their nodes instead of Jepsen process numbers.
+//! Rewrites a checker's explanation to name clients and their nodes instead of Jepsen processes.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +8,14 @@ use crate::workload::Settings;
 /// Maps process numbers to client names.
 pub(super) type ClientNames = BTreeMap<u64, String>;
 
-/// Replaces the word "process" with "client", which is the term that the diagrams use. The first mention of a client in
-/// each line is followed by the node that the client sends its requests to: `client 3 on n3`. The node is omitted if
-/// the text already names it, or if the nodes are unknown.
+/// Replaces the word "process" in `text` with "client", to match the diagrams of the run. The first time that a line
+/// mentions a client, this function also adds the node that the client sends its requests to. For example, `process 3`
+/// becomes `client 3 on n1`.
 ///
-/// If `clients` has a name for a process, such as `c7`, that name replaces the process number.
+/// The node is omitted if the text already names it, or if `settings` lists no nodes. It is also omitted after a
+/// plural, as in `clients 3 and 4`.
+///
+/// If `clients` maps a process number to a name, the name replaces the number: `process 3` might become `client c7`.
 pub(super) fn add_node_names(text: &str, settings: &Settings, clients: &ClientNames) -> String {
     let lines = text
         .lines()

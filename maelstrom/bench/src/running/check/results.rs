@@ -22,7 +22,8 @@ use crate::store::anomalies;
 use crate::trace::{LogLine, adversary_moves};
 use crate::workload::{Settings, Workload};
 
-/// The keys of the results map, in Maelstrom's order. Unlisted keys come next, followed by `workload` and the verdict.
+/// The keys of the results map, in Maelstrom's order. Any keys that are not listed here come after the listed keys. The
+/// map ends with `workload` and the verdict.
 const KEY_ORDER: &str = "perf timeline exceptions stats availability net evidence";
 
 /// The results of a run.
@@ -34,22 +35,24 @@ pub struct Results {
     availability: AvailabilityAnalysis,
     exceptions: ExceptionsAnalysis,
     evidence: EvidenceAnalysis,
-    /// Additional sentences about the causes, added after the checkers have run.
+    /// Sentences about the causes of a failure. They are added after the checkers have run, and follow the checkers'
+    /// reports.
     extra_sentences: Vec<String>,
-    /// The diagnosis of the anomaly, derived from the run's recorded messages and faults. `None` if none was derived.
+    /// The *diagnosis*, which explains the run's anomaly in terms of the recorded messages and faults. `None` if there
+    /// is no diagnosis.
     pub(crate) diagnosis: Option<Explanation>,
-    /// Whether that diagnosis was tested by replaying the run. If so, deriving it again from the recorded data alone
-    /// would lose information.
+    /// Whether `diagnosis` was tested by replaying the run. Such a diagnosis should be kept, because a new diagnosis
+    /// from the recorded data alone would contain less information.
     pub(crate) is_explanation_tested: bool,
-    /// The last log lines before the failure, from the nodes involved.
+    /// If the run failed, the last lines that the involved nodes logged before the failure.
     pub(crate) log_excerpt: Vec<LogLine>,
-    /// The client name of each process, if the message log provides the names.
+    /// The client name (such as `c7`) of each process, if the message log provides the names.
     clients: ClientNames,
-    /// Lines that compare the metrics with the targets set for this test.
+    /// Lines of text that compare the run's metrics with the test's performance targets.
     targets: Vec<String>,
     /// The settings of the run, which map processes to nodes.
     settings: Settings,
-    /// Additional results that are not derived from the history, by key.
+    /// Additional results maps, each with its key. These results are not derived from the history.
     attached: Vec<(String, Value)>,
     /// The time at which the run was interrupted, if it was.
     interrupted_at: Option<Duration>,
@@ -66,6 +69,8 @@ pub fn check(
     net: Option<Value>,
 ) -> Results {
     let mut stats = stats::check(history);
+    // The *adversary* is a nemesis that can make even a correct cluster unavailable most of the time. If it was active,
+    // one successful operation is enough.
     if !adversary_moves(history).is_empty() {
         stats = stats.accepting_any_success();
     }
@@ -96,15 +101,15 @@ pub fn check(
 }
 
 impl Results {
-    /// Adds an external results map under a key such as `perf` or `timeline`, replacing any earlier map with that key.
-    /// Its `:valid?` entry counts toward the verdict.
+    /// Adds a results map that was computed elsewhere. `key` is a name such as `perf` or `timeline`, and any earlier
+    /// map with that key is replaced. The map's `:valid?` entry counts toward the verdict.
     pub fn attach(&mut self, key: &str, results: Value) {
         self.attached.retain(|(name, _)| name != key);
         self.attached.push((key.to_owned(), results));
     }
 
-    /// Records that the run was interrupted at time `at`. The verdict is then `unknown`, unless a checker [proves an
-    /// anomaly](Analysis::proves_anomaly) from the partial history.
+    /// Records that the run was interrupted at time `at`. The verdict is then `invalid` if a checker [proves an
+    /// anomaly](Analysis::proves_anomaly) from the partial history, and `unknown` otherwise.
     pub fn interrupt(&mut self, at: Duration) {
         self.interrupted_at = Some(at);
     }
@@ -114,8 +119,8 @@ impl Results {
         self.interrupted_at.is_some()
     }
 
-    /// Appends sentences to the checkers' reports, for information that does not come from a checker, such as the route
-    /// of a missing value. The sentences are ignored if the run was interrupted and no anomaly was proven.
+    /// Appends sentences to the checkers' reports. Use this for information that no checker has, such as which nodes a
+    /// lost value reached. The sentences are ignored if the run was interrupted and no anomaly was proven.
     pub fn explain_further(&mut self, sentences: Option<String>) {
         if self.uses_findings_of(&*self.workload) {
             self.extra_sentences.extend(sentences);
@@ -139,26 +144,26 @@ impl Results {
         self.clients = clients;
     }
 
-    /// Sets the human-readable lines that compare the metrics with the targets for this test.
+    /// Sets the lines of text that compare the run's metrics with the test's performance targets.
     #[doc(hidden)]
     pub fn set_targets(&mut self, targets: Vec<String>) {
         self.targets = targets;
     }
 
-    /// Returns the lines that compare the metrics with the targets for this test.
+    /// Returns the lines of text that compare the run's metrics with the test's performance targets.
     #[doc(hidden)]
     pub fn targets(&self) -> &[String] {
         &self.targets
     }
 
-    /// Returns the structured diagnosis of the anomaly, if one was derived. `explanation` returns text that starts with
-    /// this diagnosis.
+    /// Returns the diagnosis of the run's anomaly as structured data, if there is a diagnosis. To get the diagnosis as
+    /// text, followed by the checkers' reports, call `explanation`.
     #[doc(hidden)]
     pub fn diagnosis(&self) -> Option<&Explanation> {
         self.diagnosis.as_ref()
     }
 
-    /// Returns the last log lines before the failure from the nodes involved, in chronological order.
+    /// Returns the last lines that the involved nodes logged before the failure, in chronological order.
     #[doc(hidden)]
     pub fn log_excerpt(&self) -> &[LogLine] {
         &self.log_excerpt
@@ -166,6 +171,7 @@ impl Results {
 
     /// Returns the verdict of the run, which is the worst verdict of any checker.
     pub fn verdict(&self) -> Verdict {
+        // `aborts_run` means that Maelstrom's whole analysis would crash on this history.
         if self.workload.aborts_run() {
             return Verdict::Unknown;
         }
@@ -214,12 +220,14 @@ impl Results {
         &self.exceptions
     }
 
-    /// Returns the results map attached under a key, such as `net`.
+    /// Returns the results map that was attached under `key`. For example, the key `net` gives the network's
+    /// statistics.
     pub fn attached(&self, key: &str) -> Option<&Value> {
         let entry = self.attached.iter().find(|(name, _)| name == key);
         entry.map(|(_, results)| results)
     }
 
+    /// Returns each checker's analysis, paired with its key in the results map.
     fn sections(&self) -> [(&'static str, &dyn Analysis); 5] {
         [
             ("workload", &*self.workload),
@@ -274,8 +282,9 @@ impl Results {
         (!parts.is_empty()).then(|| parts.join("\n"))
     }
 
-    /// Returns the checkers' reports, with the most likely cause first, and a last line if the run was interrupted. The
-    /// text gives each client's node. Returns `None` if there is nothing to report.
+    /// Returns the checkers' reports, with the most likely cause first. Where a report mentions a client, the text also
+    /// names that client's node. If the run was interrupted, the last line says so. Returns `None` if there is nothing
+    /// to report.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
         let interruption = self.interrupted_at.map(|at| {
@@ -291,12 +300,13 @@ impl Results {
         parts.reduce(|all, part| all + "\n" + &part)
     }
 
-    /// Returns the checkers' reports without mentioning an interruption, for a run that is still in progress.
+    /// Returns the checkers' reports like `reasons`, but does not mention an interruption. Use this for a run that is
+    /// still in progress.
     #[doc(hidden)]
     pub fn reasons_so_far(&self) -> Option<String> {
         let mut sections = self.sections();
-        // If some kind of request never succeeded, that is the likely cause of the workload's failure, so put the
-        // report of `stats`, the checker that detects this, first.
+        // The `stats` checker reports any kind of request that never succeeded. If there is no better explanation, such
+        // requests are the likely cause of the workload's failure, so put the `stats` report first.
         if !self.workload.proves_anomaly()
             && !self.workload.aborts_run()
             && self.diagnosis.is_none()
@@ -307,7 +317,8 @@ impl Results {
             .into_iter()
             .filter(|(_, analysis)| self.uses_findings_of(*analysis))
             .filter_map(|(key, analysis)| Some(format!("{key}: {}", analysis.explanation()?)));
-        // State that the workload is valid, so that another checker's failure is not mistaken for an anomaly.
+        // If only other checkers failed, state that the workload is valid. This keeps users from mistaking the failure
+        // for an anomaly.
         let is_not_valid =
             |(_, analysis): &(_, &dyn Analysis)| analysis.verdict() != Verdict::Valid;
         let only_other_checkers_failed = self.workload.verdict() == Verdict::Valid
@@ -328,8 +339,9 @@ impl Results {
         self.workload.remarks()
     }
 
-    /// Returns the kinds of failure: the anomalies that the workload's checker found, or else the names of the checkers
-    /// whose verdict is `invalid`. Empty if the run's verdict is not `invalid`.
+    /// Returns the kinds of failure. These are the names of the anomalies that the workload's checker found. If it
+    /// found no anomaly, they are the names of the checkers whose verdict is `invalid`. The set is empty if the run's
+    /// verdict is not `invalid`.
     pub fn failures(&self) -> BTreeSet<String> {
         let failures = self.workload_failures();
         if !failures.is_empty() || self.verdict() != Verdict::Invalid {
@@ -342,8 +354,8 @@ impl Results {
         invalid_sections.map(|(key, _)| key.to_owned()).collect()
     }
 
-    /// Returns the names of the anomalies that the workload's checker found, or `invalid` if they have no names. Empty
-    /// if the checker's verdict is not `invalid`.
+    /// Returns the names of the anomalies that the workload's checker found. If the anomalies have no names, the set
+    /// contains only the string `"invalid"`. The set is empty if the checker's verdict is not `invalid`.
     pub fn workload_failures(&self) -> BTreeSet<String> {
         let analysis = self.workload();
         if analysis.verdict() != Verdict::Invalid || !self.uses_findings_of(analysis) {
@@ -359,7 +371,8 @@ impl Results {
         }
     }
 
-    /// Returns the findings of the workload's checker, in order of importance. Their texts give each client's node.
+    /// Returns the findings of the workload's checker, in order of importance. Where a finding mentions a client, its
+    /// text also names that client's node.
     pub fn findings(&self) -> Vec<Finding> {
         self.with_node_names(self.workload.findings(), |finding| &mut finding.text)
     }
@@ -381,7 +394,8 @@ impl Results {
         items
     }
 
-    /// Returns the names of the entries in Eddy's anomaly reference that explain this run's problems.
+    /// Returns the terms that describe this run's problems, such as `never-ok`. Each term has an entry in Eddy's
+    /// anomaly reference, which is the documentation that explains such problems.
     #[doc(hidden)]
     pub fn terms(&self) -> Vec<String> {
         let findings = self.findings().into_iter();

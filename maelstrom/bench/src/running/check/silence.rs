@@ -9,11 +9,11 @@ use crate::text::counted;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// The minimum number of unanswered requests needed to report a node as silent, if the run has no final phase (the
-/// reads after all faults have ended).
+/// The minimum number of requests that a node must leave unanswered to count as silent. This limit applies only to runs
+/// without a final phase. The *final phase* consists of the reads that clients make after all faults have ended.
 const MIN_UNANSWERED: u64 = 3;
 
-/// A node that stopped answering.
+/// A record of a node that stopped answering.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Silence {
     /// The index of the node.
@@ -22,14 +22,16 @@ pub(crate) struct Silence {
     last_reply_at: Option<Duration>,
     /// The number of unanswered requests since the last reply.
     pub(crate) unanswered_count: u64,
-    /// Whether any unanswered request belongs to the final phase, which starts after the cluster has had time to
-    /// recover.
+    /// Whether any unanswered request was sent in the final phase. That phase starts only after the cluster has had
+    /// time to recover.
     includes_final_phase: bool,
 }
 
-/// Returns the nodes that had stopped answering by the end of a history. A node counts as silent if it left a request
-/// of the final phase unanswered. Without a final phase, the node must have been silent for at least half of the run,
-/// because shorter silences are expected under faults. Time during which a node was killed or paused does not count.
+/// Returns the nodes that had stopped answering by the end of a history.
+///
+/// If the run has a final phase, a node counts as silent if it failed to answer a request in that phase. Otherwise the
+/// silence must last for at least half of the run, because shorter silences are expected under faults. The time that a
+/// node spent killed or paused is ignored.
 pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     let new_silence = |node, last_reply_at| Silence {
         node,
@@ -49,6 +51,7 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         let thread = process.checked_rem(settings.concurrency as u64);
         let node = (thread.unwrap_or(0) as usize).checked_rem(nodes.len());
         let node = node.map(|node| &mut nodes[node]);
+        // Skip the functions in `NEVER_OK`, such as `crash`, which by design never succeed.
         let Some(node) = node.filter(|_| !NEVER_OK.contains(&&*invocation.f)) else {
             continue;
         };

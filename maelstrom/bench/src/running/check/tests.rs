@@ -68,14 +68,15 @@ proptest! {
     #![proptest_config(deterministic_config())]
     #[test]
     fn checkers_do_not_panic_on_arbitrary_histories(history in histories()) {
-        // Kafka and the transactional workloads have their own property tests, with their own operations.
+        // Kafka and the transactional workloads use other operations, so they have separate property tests.
         let workload_names = ["broadcast", "echo", "g-counter", "g-set", "unique-ids"];
         for workload in built_in().iter().filter(|workload| workload_names.contains(&workload.name())) {
             let settings = Settings::of_history(&**workload);
             let results = check(&history, &**workload, &settings, None);
+            // `check` catches a checker's panic, and reports it as a `CheckerError`.
             let has_panicked = results.workload_as::<CheckerError>().is_some();
             prop_assert!(!has_panicked, "{workload:?}: {results}");
-            // Every verdict other than valid has an explanation.
+            // The results have an explanation if and only if the verdict is invalid or unknown.
             let is_valid = results.verdict() == Verdict::Valid;
             prop_assert_eq!(is_valid, results.explanation().is_none());
         }

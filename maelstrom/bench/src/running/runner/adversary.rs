@@ -1,6 +1,9 @@
-//! Connects the adversary to a run. The adversary is a fault that observes messages and acknowledgements, and attacks
-//! the node in charge, such as the leader. An attack lasts from the adversary's start to its stop, and consists of
-//! rounds. This module executes the adversary's reads and writes, called probes, as client operations.
+//! Connects the adversary to a run. The *adversary* is a nemesis that watches messages and acknowledged writes to find
+//! the node in charge, such as the leader. It then attacks that node. An *attack* is one period during which the
+//! adversary is active, and consists of several *rounds*.
+//!
+//! The adversary also requests reads and writes, called *probes*. This module executes each probe as client operations.
+//! A *move* is a single action of the adversary.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -13,11 +16,11 @@ use crate::generator::{Access, Invocation};
 use crate::history::{Kind, Operation};
 use crate::nemesis::{Adversary, Attack, Request};
 
-/// The timeout for the adversary's requests. A deposed leader sends its incorrect replies only after it is reconnected,
-/// which can be several attack rounds later.
+/// The timeout for the adversary's requests. It is long because an isolated leader's incorrect replies arrive only
+/// after the leader is reconnected, which can be several rounds later.
 pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A read or write that the adversary requested and that is still in progress. It may consist of several operations.
+/// A probe that is in progress. One probe may consist of several client operations.
 pub(super) struct Probe {
     request: Request,
     /// The operations to execute next, if the current operation succeeds.
@@ -43,8 +46,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Stops the current attack, if any, and ends its faults. The adversary's pending requests fall back to the normal
-    /// timeout.
+    /// Stops the current attack, if any, and ends the faults that it injected. The adversary's pending requests fall
+    /// back to the normal timeout.
     pub(super) fn stop_attack(&mut self) -> Result<()> {
         let Some(mut attack) = self.attack.take() else {
             return Ok(());
@@ -56,7 +59,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Executes the adversary's steps that are due, and returns the time of its next step. The attack stops at `end`.
+    /// Executes the adversary's steps that are due, and stops the attack once the time `end` is reached. Returns the
+    /// time at which to call this method again, or `None` if no attack is in progress.
     pub(super) fn run_adversary(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
@@ -94,8 +98,8 @@ impl Run<'_> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let remaining_operations = workload.probe(access, &settings.nodes[request.node], settings);
         if remaining_operations.is_empty() {
-            // The workload has no operation for this request. If it is a write, report it as acknowledged anyway. The
-            // adversary ends some of its rounds early on an acknowledgement, and would otherwise never do so.
+            // The workload has no operation for this request. If it is a write, report it as acknowledged anyway. Some
+            // rounds end early when a write is acknowledged, and these rounds should end early with this workload too.
             self.acknowledge_write(request);
             return Ok(());
         }
@@ -110,18 +114,21 @@ impl Run<'_> {
         )
     }
 
-    /// Returns a number that is greater than every key and value that the workload itself uses. Returns 0 if the
-    /// workload sends no requests.
+    /// Returns a number that is greater than every key and value that the workload itself uses. Returns 0 if only the
+    /// adversary sends requests.
     fn first_unused_number(&self) -> u64 {
         let settings = &self.plan.settings;
+        // `steering` is a source of commands, such as an interactive user, that can also send requests.
         if settings.rate == 0.0 && self.plan.steering.is_none() {
             return 0;
         }
-        // Leave a margin: arrival times are random, so there can be more operations than the rate suggests.
+        // Estimate the number of operations, with a margin: arrival times are random, so there can be more operations
+        // than the rate suggests.
         let upper_bound = 100.0 + 2.0 * settings.rate * settings.time_limit.as_secs_f64();
         10_u64.pow(upper_bound.log10().ceil().min(9.0) as u32)
     }
 
+    /// Starts the probe's next operation, if there is one. `worker` identifies the client that executes the operation.
     fn continue_probe(&mut self, worker: usize, mut probe: Probe) -> Result<()> {
         let Some(mut invocation) = probe.remaining_operations.pop_front() else {
             return Ok(());
@@ -139,7 +146,11 @@ impl Run<'_> {
 
     /// Continues a probe after one of its operations has completed. The completion is the last entry of the history.
     pub(super) fn end_probe_operation(&mut self, worker: usize, probe: Probe) -> Result<()> {
-        let completion: &Operation = self.history.iter().next_back().expect("it was recorded");
+        let completion: &Operation = self
+            .history
+            .iter()
+            .next_back()
+            .expect("the completion was recorded");
         if completion.kind != Kind::Ok {
             return Ok(());
         }
@@ -149,6 +160,7 @@ impl Run<'_> {
         self.continue_probe(worker, probe)
     }
 
+    /// If `request` is a write, tells the adversary that the write was acknowledged.
     fn acknowledge_write(&mut self, request: Request) {
         let now = self.now();
         if let Some(attack) = self.attack.as_mut().filter(|_| request.is_write) {

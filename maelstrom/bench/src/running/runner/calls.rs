@@ -1,4 +1,4 @@
-//! Tracks pending calls. A call is a request from a client to a node. It ends when the reply arrives or the request
+//! Tracks pending calls. A *call* is a request from a client to a node. A call ends when its reply arrives or when it
 //! times out.
 
 use std::borrow::Cow;
@@ -21,7 +21,7 @@ struct Call {
     node: usize,
     /// The `msg_id` that the reply must refer to.
     msg_id: u64,
-    /// The time at which the call times out, on the clock of the host that runs the nodes (host time).
+    /// The deadline for the reply, in *host time*. Host time is the clock of the host that runs the nodes.
     deadline: Duration,
 }
 
@@ -32,10 +32,10 @@ pub(super) struct Calls {
     /// The calls, sorted by deadline. The event loop looks up the earliest deadline on every event, so that lookup must
     /// be fast.
     by_deadline: BTreeSet<(Duration, EndpointId)>,
-    /// Maps each node that has not yet replied to `init` to the waiting client. This map is checked for every message
-    /// from a node, so the lookup must be fast.
+    /// For each node with a pending `init` request, the client that sent the request. Every message from a node causes
+    /// a lookup in this map, so that lookup must be fast.
     init_clients: BTreeMap<usize, EndpointId>,
-    /// The client and `msg_id` of each call that timed out. They are used to recognize late replies.
+    /// The client and `msg_id` of each call that timed out. This set is used to recognize late replies.
     timed_out: BTreeSet<(EndpointId, u64)>,
 }
 
@@ -89,25 +89,25 @@ impl Calls {
 
 /// The reason for a call, which determines how its reply is handled.
 pub(super) enum Purpose {
-    /// Initializes the node.
+    /// The call is the node's `init` request.
     Init,
-    /// Sends the workload's setup request. The field is the expected reply type.
+    /// The call is the workload's setup request, such as `topology`. The field is the expected reply type.
     SetUp(Cow<'static, str>),
-    /// Notifies the node. The reply is ignored.
+    /// The call only passes information to the node. The content of the reply is ignored.
     Notification,
-    /// Sends a request for the current operation of the worker with this index. A worker executes one client operation
-    /// at a time.
+    /// The call is part of a client operation. The field is the index of the *worker* that executes the operation. A
+    /// worker executes one operation at a time.
     Operation(usize),
-    /// Sends a request that does not come from the workload and is not recorded as an operation. The channel, if any,
-    /// receives the response.
+    /// The call does not come from the workload, and is not recorded as an operation. If there is a channel, the
+    /// response is sent to it.
     ManualRequest(Option<Sender<Response>>),
 }
 
 /// How a call ended.
 pub(super) enum CallOutcome {
-    /// A reply that is not an error, with its body.
+    /// The node replied with something other than an error. The field is the body of the reply.
     Reply(Json),
-    /// An error reply, with its code and text.
+    /// The node replied with an error. The fields are the error's code and text.
     Error(Json, String),
     /// No reply arrived before the deadline.
     Timeout,
@@ -127,13 +127,13 @@ impl Run<'_> {
         self.net.register(&name, Role::Client)
     }
 
-    /// Opens a client and sends a single request from it.
+    /// Sends one request from a newly registered client.
     pub(super) fn call_once(&mut self, node: usize, body: Json, purpose: Purpose) {
         let client = self.open_client();
         self.call(client, node, body, 1, purpose);
     }
 
-    /// Sends a request. Its reply is handled by [`Run::end_call`].
+    /// Sends a request. [`Run::end_call`] later handles the reply or the timeout.
     pub(super) fn call(
         &mut self,
         client: EndpointId,
@@ -159,6 +159,8 @@ impl Run<'_> {
         let (operation, timeout) = match purpose {
             Purpose::Operation(worker) => {
                 let worker = &self.workers[worker];
+                // A *probe* is a read or write by the adversary, a nemesis that sends its own requests. Probes get a
+                // long timeout, because their replies may arrive only after a partition heals.
                 let timeout = if worker.probe.is_some() && self.attack.is_some() {
                     self.rules.timeout.max(PROBE_TIMEOUT)
                 } else {
@@ -178,13 +180,13 @@ impl Run<'_> {
         self.calls.open(client, call);
         let dest = EndpointId::of_node(node);
         self.send_for_operation(operation, client, dest, body);
-        // Let the client receive messages only after the call is registered, because doing so delivers any messages
-        // that were queued while the client was idle.
+        // Enabling delivery releases any messages that were queued while the client was idle. The call must already be
+        // registered by then, so this step comes last.
         self.net.set_receiving(now, client, true);
     }
 
-    /// Returns whether any request from a user or the adversary (a fault that sends its own requests) is still waiting
-    /// for its reply. Their operations run on extra workers, whose indices follow those of the client threads.
+    /// Returns whether a request from a user or from the adversary is still waiting for its reply. If such a request is
+    /// an operation, it runs on an extra worker. The extra workers have the indices from `self.threads.len()` upward.
     pub(super) fn has_pending_manual_requests(&self) -> bool {
         let mut calls = self.calls.by_client.values();
         calls.any(|call| match call.purpose {
@@ -199,7 +201,7 @@ impl Run<'_> {
         self.calls.next_to_expire().map(|(deadline, _)| deadline)
     }
 
-    /// Times out the call with the earliest deadline, if that deadline has passed. Returns whether a call timed out.
+    /// Ends the call that has the earliest deadline, if that deadline has passed. Returns whether a call timed out.
     pub(super) fn expire_call(&mut self, now: Duration) -> Result<bool> {
         match self.calls.next_to_expire() {
             Some((deadline, client)) if deadline <= now => {
@@ -212,7 +214,7 @@ impl Run<'_> {
         }
     }
 
-    /// Delivers a message to its client.
+    /// Delivers a message to a client. Ignores the message if the client has no pending call.
     pub(super) fn deliver_to_client(
         &mut self,
         client: EndpointId,
@@ -248,8 +250,8 @@ impl Run<'_> {
         self.end_call(client, outcome)
     }
 
-    /// Checks whether `body` is the reply to the client's request `msg_id`. Returns `None` if it is, and otherwise the
-    /// kind and text of a warning.
+    /// Returns `None` if `body` is the reply to the client's request `msg_id`. Otherwise returns the kind and the text
+    /// of a warning. The kind `NoReply` means that the message's `in_reply_to` is missing or wrong.
     fn reply_mismatch(
         &mut self,
         client: EndpointId,
@@ -290,8 +292,8 @@ impl Run<'_> {
         }
     }
 
-    /// Parses an error reply. The `code` field must be an integer. The `text` field is only displayed, so any value is
-    /// accepted.
+    /// Parses an error reply. The `code` field must be an integer. The `text` field may have any value, because it is
+    /// used only for display.
     fn parse_error_reply(&mut self, message: &Message, body: &Json) -> CallOutcome {
         let code = body.get("code").cloned().unwrap_or_default();
         let mut text = match body.get("text") {
@@ -311,7 +313,8 @@ impl Run<'_> {
         CallOutcome::Error(code, text)
     }
 
-    /// Cancels the pending `init` of a killed node. The node gets a new `init` when it restarts.
+    /// Cancels the pending `init` request of a node that was killed. The node gets a new `init` request when it
+    /// restarts.
     pub(super) fn cancel_init(&mut self, node: usize) {
         if let Some(client) = self.calls.init_client(node) {
             self.calls.close(client);
@@ -319,7 +322,7 @@ impl Run<'_> {
         }
     }
 
-    /// Resets the deadline of a node's pending `init` to `timeout` from now.
+    /// Restarts the timer of a node's pending `init` request, so that the request expires after `timeout`.
     pub(super) fn reset_init_deadline(&mut self, node: usize, timeout: Duration) {
         if let Some(client) = self.calls.init_client(node) {
             let deadline = self.host.now() + timeout;
@@ -327,7 +330,7 @@ impl Run<'_> {
         }
     }
 
-    /// Shortens the deadline of every pending operation to at most `timeout` from now.
+    /// Makes every pending operation expire within `timeout` from now. An earlier deadline stays unchanged.
     pub(super) fn cap_operation_timeouts(&mut self, timeout: Duration) {
         let deadline = self.host.now() + timeout;
         let clients: Vec<EndpointId> = self

@@ -10,7 +10,7 @@ use crate::host::RecentOutput;
 use crate::workload::Fields;
 
 impl Run<'_> {
-    /// Returns an error unless the node replied correctly to `init`. As in Maelstrom, only the reply's type is checked.
+    /// Checks a node's reply to `init`. As in Maelstrom, only the reply's type is checked.
     pub(super) fn check_init_reply(&self, node: usize, outcome: CallOutcome) -> Result<()> {
         match outcome {
             CallOutcome::Reply(body) if body["type"] == "init_ok" => Ok(()),
@@ -18,8 +18,8 @@ impl Run<'_> {
         }
     }
 
-    /// Returns an error unless the node replied correctly to the workload's setup request. As in Maelstrom, the reply
-    /// must not have any extra fields.
+    /// Checks a node's reply to the workload's setup request, such as `topology`. As in Maelstrom, the reply must not
+    /// have any extra fields.
     pub(super) fn check_setup_reply(
         &self,
         node: usize,
@@ -29,6 +29,8 @@ impl Run<'_> {
         let request = reply_type.trim_end_matches("_ok");
         match outcome {
             CallOutcome::Reply(body) if body["type"] == reply_type => {
+                // `Fields::end` rejects any field that has not been read. Nothing is read here, so it rejects all extra
+                // fields.
                 let fields = Fields::of(&body, reply_type).and_then(Fields::end);
                 if let Err(problem) = fields {
                     let name = &self.plan.settings.nodes[node];
@@ -98,7 +100,8 @@ impl Run<'_> {
         text
     }
 
-    /// Returns the error for a node that exited on its own.
+    /// Returns the error for a node that exited unexpectedly. `report` describes the exit, and this method appends the
+    /// last message that the node received.
     pub(super) fn node_exit_error(&self, node: usize, report: &str) -> anyhow::Error {
         match &self.last_delivered[node] {
             None => anyhow!("{report}\nIt had received no message."),

@@ -1,11 +1,10 @@
-//! Executes the commands with which a user or a schedule holds, drops and delivers individual messages.
+//! Executes commands that hold, drop or deliver individual messages. The commands come from a user or from a schedule.
 
 use std::collections::BTreeMap;
 
 use crate::net::{EndpointId, InFlight};
 
-/// The number of recent messages whose `LinkPosition` is kept. It is larger than the number of messages that are in
-/// flight at any one time.
+/// How many recent messages keep their `LinkPosition`. This is enough to cover all messages in flight.
 const MAX_LINK_POSITIONS: usize = 1 << 16;
 
 /// The action that a command applies to a message.
@@ -16,10 +15,11 @@ pub(super) enum MessageAction {
     Deliver,
 }
 
-/// Identifies a message by its sender, its receiver, and its position on that link, counted from 1.
+/// Identifies a message as `(sender, receiver, n)`: it is the nth message from that sender to that receiver, counted
+/// from 1.
 pub(super) type LinkPosition = (EndpointId, EndpointId, u64);
 
-/// Tracks the messages between servers, so that commands can refer to them.
+/// Tracks the messages between servers (nodes and services), so that commands can refer to those messages.
 #[derive(Default)]
 pub(super) struct MessageControl {
     in_flight: InFlight,
@@ -43,7 +43,8 @@ impl MessageControl {
         }
     }
 
-    /// Assigns a link position to a sent message, and applies any action that was requested for that position.
+    /// Assigns a link position to a message that was just sent, and applies any action that was requested for that
+    /// position.
     pub(super) fn record_sent(&mut self, src: EndpointId, dest: EndpointId, id: u64) {
         let count = self.sent_counts.entry((src, dest)).or_default();
         *count += 1;
@@ -57,7 +58,7 @@ impl MessageControl {
         }
     }
 
-    /// Returns the link position of a message that is in flight.
+    /// Returns the link position of a message, or `None` if the message is not in flight.
     pub(super) fn link_position_of(&self, id: u64) -> Option<LinkPosition> {
         let messages = self.in_flight.list();
         let is_in_flight = messages.iter().any(|(_, message)| message.id == id);
@@ -73,8 +74,8 @@ impl MessageControl {
         self.link_positions.get(&messages.first()?.1.id).copied()
     }
 
-    /// Applies an action to a message, either now or when the message is sent. Returns `false` if the message is no
-    /// longer in flight.
+    /// Applies an action to the message at a link position. If that message has not been sent yet, the action is
+    /// applied when it is sent. Returns `false` if the message was sent but is no longer in flight.
     pub(super) fn apply_action_at(
         &mut self,
         link_position: LinkPosition,
@@ -97,14 +98,15 @@ impl MessageControl {
         id.is_some_and(|id| self.apply_action(id, action))
     }
 
+    /// Applies an action to the message with this ID. Returns whether the message was in flight.
     fn apply_action(&mut self, id: u64, action: MessageAction) -> bool {
         self.held_ids.retain(|&held_id| held_id != id);
         if action == MessageAction::Hold {
             self.held_ids.push(id);
         }
         let mut is_in_flight = false;
-        // Apply the action to duplicates too, because users see them as the same message. Duplicates share an `id`, but
-        // each has its own `number`.
+        // Apply the action to the message's duplicates too, because users see all copies as one message. The copies
+        // share an `id`, but each has its own sequence `number`.
         for (number, message) in self.in_flight.list() {
             if message.id == id {
                 is_in_flight |= match action {
@@ -117,8 +119,8 @@ impl MessageControl {
         is_in_flight
     }
 
-    /// Sets whether all new messages are held. Turning this off delivers the held messages, except messages held by a
-    /// `Hold` command.
+    /// Sets whether all new messages are held. Turning this mode off delivers the messages that it held. Messages that
+    /// were held individually by a `Hold` command stay held.
     pub(super) fn set_hold_all(&mut self, should_hold: bool) {
         self.in_flight.hold_new(should_hold);
         let was_holding = std::mem::replace(&mut self.holds_all, should_hold);
@@ -132,7 +134,7 @@ impl MessageControl {
         }
     }
 
-    /// Delivers all held messages. Called at the end of the main phase.
+    /// Delivers all held messages. Called at the end of the run's main phase, before recovery and the final operations.
     pub(super) fn release_all(&mut self) {
         self.pending_actions.clear();
         for id in std::mem::take(&mut self.held_ids) {

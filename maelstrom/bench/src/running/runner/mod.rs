@@ -5,9 +5,11 @@
 //!      nemesis ↗         ↘ journal, history
 //! ```
 //!
-//! Everything happens in one loop on one thread: deliver the messages that have arrived, time out expired calls, run
-//! the nemesis and the generator, and wait for the host's next event. The host runs the nodes, as processes or in a
-//! simulation, and it alone determines whether time is real or virtual.
+//! Everything happens in one loop on one thread. Each iteration delivers the messages that have arrived, times out
+//! expired calls, runs the nemesis and the generator, and waits for the host's next event.
+//!
+//! The *host* is the component that runs the nodes, either as processes or in a simulation. Only the host determines
+//! whether time is real or virtual.
 
 mod adversary;
 mod audit;
@@ -71,8 +73,8 @@ pub use warnings::{Warning, WarningKind};
 
 /// Runs the test that `plan` describes.
 ///
-/// The run aborts if a node fails to initialize, if a node exits, or if the user interrupts it. [`Outcome::failure`]
-/// then holds the reason, and the outcome still contains everything recorded so far.
+/// The run aborts if a node fails to initialize, if a node exits, or if the user interrupts the run.
+/// [`Outcome::failure`] then holds the reason, and the outcome still contains everything recorded so far.
 pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outcome {
     poll_once(run_async(plan, host, observer))
 }
@@ -83,9 +85,9 @@ pub(crate) async fn run_async(
     host: &mut dyn Host,
     observer: &mut dyn Observer,
 ) -> Outcome {
-    // The convergence check tests afterwards whether the cluster recovers. Skip it if the run accepts commands from a
-    // user or a schedule (`plan.steering`). Commands can hold messages and leave nodes down, so replicas may never
-    // converge.
+    // After the run, the convergence check verifies that the cluster recovers. Skip that check if the run accepts
+    // commands from a user or a schedule (`plan.steering`). Commands can hold messages back and leave nodes down, so
+    // the replicas might never converge.
     let checks_convergence = plan.checks_convergence && plan.steering.is_none();
     let mut run = Run::new(plan, host, observer);
     let failure = run.run_phases().await.err();
@@ -119,36 +121,42 @@ struct Run<'a> {
     service_rng: ChaCha8Rng,
     nemesis_rng: ChaCha8Rng,
     generator_rng: ChaCha8Rng,
+    /// The state of each client thread: whether the thread is free, and which process number it has.
     threads: Threads,
+    /// The workers, each of which executes one client operation at a time. Every client thread has a worker.
     workers: Vec<Worker>,
     calls: Calls,
+    /// The workload's rules for timeouts and for interpreting errors.
     rules: Rules,
     /// The restarted nodes that have not completed their setup yet.
     pending_restarts: BTreeMap<usize, restart::PendingRestart>,
-    /// Whether the initial setup is complete. After that, `init` is only sent to restarted nodes.
+    /// Whether the initial setup is complete. From then on, only restarted nodes receive `init`.
     is_setup_complete: bool,
     /// The generator of the current phase.
     generator: Option<Box<dyn Generator>>,
     history: History,
     stderr: StderrRecorder,
-    /// The host time that corresponds to time zero in the history.
+    /// The start of the history, according to the host's clock.
     origin: Duration,
+    /// The number in the name of the next client, such as 3 for `c3`.
     next_client: usize,
     warnings: Warnings,
+    /// Looks for bugs that Maelstrom's checkers miss, and reports these bugs as warnings.
     audit: Audit,
     /// The names of all nodes as JSON, cached on first use.
     node_ids_json: Option<String>,
-    /// The first few protocol errors of each node since the node was last started.
+    /// For each node, its first few protocol errors since it last started.
     protocol_errors: Vec<Vec<String>>,
-    /// The last message delivered to each node since it was last started.
+    /// For each node, the last message that it has received since it last started.
     last_delivered: Vec<Option<Message>>,
     kills: usize,
     pauses: usize,
-    /// The number of operations generated in the main phase, including operations that were skipped to shrink a failing
-    /// run.
+    /// The number of operations generated in the main phase. A replay that shrinks a failing run skips some operations,
+    /// but those operations are still counted here.
     operations_generated: u64,
     is_final_phase: bool,
-    /// The time at which all faults were healed and the wait for the final phase began.
+    /// The time at which the runner began to wait for the cluster to recover. That wait starts once all faults are
+    /// healed, and ends when the final phase begins.
     final_wait_start: Option<Duration>,
     traffic_counts: TrafficCounts,
     /// For each node, whether the node is down.
@@ -156,10 +164,11 @@ struct Run<'a> {
     steering_state: SteeringState,
     /// Lets commands hold, drop and deliver messages. It is `None` if the run does not accept commands.
     message_control: Option<MessageControl>,
-    /// The attack in progress, if the adversary (a fault that targets the node in charge) is active.
+    /// The adversary's current attack, if any. The adversary is a nemesis that watches the run and targets the apparent
+    /// leader.
     attack: Option<Attack>,
     attack_count: u64,
-    /// The number of writes that the adversary has sent.
+    /// The number of writes that the adversary has sent in order to probe the cluster.
     probe_write_count: u64,
 }
 
@@ -190,8 +199,10 @@ impl<'a> Run<'a> {
         let concurrency = plan.settings.concurrency;
         let node_count = plan.settings.nodes.len();
         let mut audit = Audit::new(&plan.settings);
-        // Look for side channels only if the runner sees all communication between nodes. A user who sends commands can
-        // copy a value from one node to another, and a resumed run lacks its earlier messages.
+        // A side channel, such as a shared file, lets a value reach a node without a message. The check for side
+        // channels needs to see all communication between nodes. That is impossible if the run accepts commands,
+        // because the user can copy a value from one node to another. It is also impossible if this run resumes an
+        // earlier run (`plan.prefix`), because the earlier messages are missing.
         if node_count > 1 && plan.steering.is_none() && plan.prefix.is_none() {
             audit.enable_side_channel_check(plan.workload.name());
         }
@@ -274,7 +285,8 @@ impl<'a> Run<'a> {
             start = Duration::ZERO;
         }
         self.run_main_phase(main, start).await?;
-        // Drop the command source, so that anyone who sends another command finds out that the run is ending.
+        // Drop `steering`, the receiver of commands. Anyone who sends another command then learns that the run is
+        // ending.
         if let Some(steering) = self.plan.steering.take() {
             self.warn_about_late_commands(steering);
         }
@@ -323,6 +335,7 @@ impl<'a> Run<'a> {
             &self.history,
             &self.plan.settings,
         );
+        // Omissions are expected events that never happened. They are meaningful only if the run completed.
         if failure.is_none() {
             let run = CompletedRun::new(&self.history, &self.plan.settings, fault_counts, ended_at);
             findings.extend(self.audit.omissions(&run));
@@ -360,7 +373,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns the time since the run's origin, as used in the history.
+    /// Returns the time since the start of the history.
     fn now(&self) -> Duration {
         self.host.now().saturating_sub(self.origin)
     }
@@ -384,6 +397,7 @@ impl<'a> Run<'a> {
                 }
                 self.deliver(receiver, message)?;
             }
+            // Time out one call, and then check for messages again. Stop when no call has expired.
             if !self.expire_call(now)? {
                 return Ok(());
             }
@@ -429,8 +443,8 @@ impl<'a> Run<'a> {
         self.with_faults(Nemesis::heal)
     }
 
-    /// Calls `callback` with the nemesis. Then adds the fault records that `callback` returns to the history, and
-    /// applies the actions that it requested to the nodes.
+    /// Calls `callback`, which starts or ends faults. Then adds the returned fault records to the history, and carries
+    /// out the actions that `callback` requested, such as killing a node.
     fn with_faults(
         &mut self,
         callback: impl FnOnce(&mut Nemesis, &mut FaultContext<'_>) -> Vec<FaultRecord>,
@@ -450,6 +464,7 @@ impl<'a> Run<'a> {
             actions, warnings, ..
         } = cx;
         for text in warnings {
+            // `add` returns how many warnings of this kind there are now. Show only the first one to the observer.
             if self
                 .warnings
                 .add(WarningKind::IneffectiveFault, None, &text)
@@ -472,8 +487,8 @@ impl<'a> Run<'a> {
         self.send_for_operation(None, src, dest, body);
     }
 
-    /// Puts a message into the network. If a client operation sent the message, `operation` is that operation's index
-    /// in the history.
+    /// Puts a message into the network. If the message belongs to a client operation, `operation` is that operation's
+    /// index in the history.
     fn send_for_operation(
         &mut self,
         operation: Option<usize>,

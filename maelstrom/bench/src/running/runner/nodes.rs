@@ -1,4 +1,6 @@
 //! Starts the nodes of a run, routes their messages, and applies the nemesis's actions to the nodes.
+//!
+//! A *call* is a request that a client has sent to a node. The call is pending until it gets a reply or times out.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -16,13 +18,14 @@ use crate::net::{Body, EndpointId, Message, Role, SendError, body_text, parse_li
 /// The maximum time that a node may take to reply to `init`.
 pub(super) const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The `init` timeout while a node is paused. It is longer than any run.
+/// The timeout for `init` while a node is paused. It is longer than any run, so a paused node never times out.
 const PAUSED_INIT_TIMEOUT: Duration = Duration::from_secs(365 * 86_400);
 
-/// The number of warnings per kind and node that are printed immediately. Further warnings are only counted.
+/// How many warnings of each kind are printed for each node. Further warnings are counted but not printed.
 const MAX_PRINTED_WARNINGS: u64 = 5;
 
-/// The maximum number of protocol errors that are printed to explain why a node did not reply to `init`.
+/// If a node does not reply to `init`, the error lists the node's first protocol errors, such as malformed lines on
+/// stdout. This is the maximum length of that list.
 const MAX_PRINTED_PROTOCOL_ERRORS: usize = 3;
 
 /// The maximum number of characters that a warning or an error quotes from a line.
@@ -44,6 +47,7 @@ impl Run<'_> {
         let mut setup: Option<(Body, Cow<'static, str>)> = None;
         for node in 0..self.plan.settings.nodes.len() {
             let client = self.open_client();
+            // If the workload uses the same setup request for all nodes, encode the request only once.
             if setup.is_none() || !has_common_setup {
                 setup = self.encode_setup_request(node);
             }
@@ -54,7 +58,8 @@ impl Run<'_> {
         self.await_calls().await
     }
 
-    /// Returns a node's setup request, encoded with `msg_id` 1, and the expected reply type.
+    /// Returns a node's setup request, encoded with `msg_id` 1, and the expected reply type. Returns `None` if the
+    /// workload has no setup request for the node.
     fn encode_setup_request(&self, node: usize) -> Option<(Body, Cow<'static, str>)> {
         let name = &self.plan.settings.nodes[node];
         let setup = self.plan.workload.set_up(&self.plan.settings, name)?;
@@ -72,7 +77,7 @@ impl Run<'_> {
         }
     }
 
-    /// Sends `init` to a node from a new client.
+    /// Opens a new client, which sends `init` to the node.
     fn send_init(&mut self, node: usize) {
         self.protocol_errors[node].clear();
         self.last_delivered[node] = None;
@@ -96,7 +101,8 @@ impl Run<'_> {
         self.call_once(node, request, Purpose::Notification);
     }
 
-    /// Delivers a message to its receiver.
+    /// Delivers a message to a node, a service or a client. A message to a restarting node may be held back for a
+    /// while.
     pub(super) fn deliver(&mut self, receiver: EndpointId, message: Message) -> Result<()> {
         match self.net.role(receiver) {
             Role::Node => {
@@ -111,6 +117,7 @@ impl Run<'_> {
         }
     }
 
+    /// Writes a message to a node's stdin immediately.
     pub(super) fn deliver_to_node(&mut self, node: usize, message: Message) {
         let mut line = Vec::with_capacity(message.body.len() + 96);
         let (src, dest) = (self.net.name(message.src), self.net.name(message.dest));
@@ -170,6 +177,7 @@ impl Run<'_> {
         let parsed = match parse_line(line) {
             Ok(parsed) => parsed,
             Err(problem) => {
+                // If the line has raw control characters in its strings, escape them and try again.
                 return match with_escapes(line) {
                     Some(escaped) => self.handle_line(node, &escaped),
                     None => self.warn_about_line(node, WarningKind::MalformedLine, &problem, line),
@@ -192,6 +200,7 @@ impl Run<'_> {
         let (kind, problem) = match (src, dest) {
             (Ok(src), Ok(dest)) => {
                 self.warn_if_before_init(node, dest, line);
+                // A node that forwards a request may keep the original `src`, so record the actual sender.
                 self.net.record_author(EndpointId::of_node(node), src);
                 self.send(src, dest, parsed.body.into());
                 return;
@@ -204,7 +213,8 @@ impl Run<'_> {
                 WarningKind::UnknownDestination,
                 format!("\"dest\" is {name:?}, which does not exist in this test"),
             ),
-            // A late reply often finds its client gone, so this warning is counted but not printed.
+            // Nodes often reply after the client has been closed, for example after a timeout. Count this warning, but
+            // do not print it.
             (_, Err(SendError::Gone(name))) => {
                 let text = format!(
                     "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
@@ -219,8 +229,8 @@ impl Run<'_> {
         self.warn_about_line(node, kind, &problem, line);
     }
 
-    /// Warns if a node sends a message to another node or client before it has replied to `init`. Messages to services
-    /// are allowed, because services are available from the start.
+    /// Warns if a node sends a message too early. Until the node has replied to `init`, it may send only to the client
+    /// that sent `init`, and to services, which are available from the start.
     fn warn_if_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
         if let Some(client) = self.calls.init_client(node)
             && dest != client
@@ -270,8 +280,9 @@ impl Run<'_> {
             action,
             Action::Restart(_) | Action::Resume(_) | Action::SetClock(_, 0)
         );
-        // A replay can suspend all faults for a while. Repairs still apply then. The adversary (a fault that also sends
-        // client requests) still starts and stops, so that its requests are sent.
+        // To find the cause of an anomaly, a replay can suspend all faults for a while. Repairs, such as restarts, are
+        // still applied during that time. The adversary (an adaptive nemesis) is also still started and stopped,
+        // because it sends client requests that the replay must include.
         let is_adversary = matches!(action, Action::StartAdversary(_) | Action::StopAdversary);
         if !is_repair && !is_adversary && self.net.faults().borrow().are_suspended(self.host.now())
         {
@@ -289,8 +300,8 @@ impl Run<'_> {
                 self.host.start(node)?;
                 let now = self.host.now();
                 self.net.bring_up(now, EndpointId::of_node(node));
-                // Setup is incomplete here only during the replay of a recorded run. The node then gets its `init` from
-                // the recorded messages.
+                // Normally, setup is complete before any node restarts. The exception is the replay of a recorded run,
+                // in which the recorded messages already include the node's `init`.
                 if self.is_setup_complete {
                     self.send_init(node);
                 }
@@ -321,7 +332,7 @@ impl Run<'_> {
         }
     }
 
-    /// Marks a node as down.
+    /// Records that a node is down, cancels its pending `init`, and disconnects it from the network.
     pub(super) fn mark_node_down(&mut self, node: usize) {
         self.is_down[node] = true;
         self.audit.record_kill(node);
@@ -331,7 +342,8 @@ impl Run<'_> {
     }
 }
 
-/// Truncates a long text and appends its full length.
+/// Returns `text` unchanged if it is short. Otherwise, returns the start of `text`, followed by the original length in
+/// bytes.
 pub(super) fn excerpt(text: &str) -> String {
     match text.char_indices().nth(MAX_EXCERPT_CHARS) {
         None => text.to_owned(),

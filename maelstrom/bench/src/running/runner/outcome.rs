@@ -17,9 +17,9 @@ pub struct Outcome {
     pub history: History,
     /// The messages on the network.
     pub journal: Journal,
-    /// The states that the nodes reported. Empty unless the plan sets `keeps_states`.
+    /// The states that the nodes reported. They are recorded only if `Plan::keeps_states` is set.
     pub states: Vec<NodeState>,
-    /// The lines that the nodes logged. Empty unless the plan sets `keeps_log`.
+    /// The lines that the nodes logged. They are recorded only if `Plan::keeps_log` is set.
     pub log: Log,
     /// How many messages were affected by network faults.
     pub fault_counts: FaultCounts,
@@ -27,10 +27,11 @@ pub struct Outcome {
     pub kills: usize,
     /// How many times a node was paused.
     pub pauses: usize,
-    /// The number of operations, faults and fault-affected messages in the run. A replay can omit any of them to shrink
-    /// the run.
+    /// The number of decisions in the run. A *decision* is an operation, an injected fault, or the effect of a fault on
+    /// one message. To shrink a failing run, a replay omits some of the decisions.
     pub decisions: DecisionCounts,
-    /// The actions of the adversary, a fault that attacks the node in charge. A replay can omit these too.
+    /// The actions of the adversary, a nemesis that watches the run and targets the apparent leader. A replay can omit
+    /// these actions too.
     pub moves: Moves,
     /// The warnings, sorted by kind and node. They do not affect the verdict.
     pub warnings: Vec<Warning>,
@@ -38,13 +39,13 @@ pub struct Outcome {
     pub ended_at: Duration,
     /// The reason why the run aborted, if it did. The history of an aborted run is incomplete.
     pub failure: Option<anyhow::Error>,
-    /// The result of the check that tests after the run whether the cluster recovers, or the reason why there is no
-    /// result.
+    /// Whether and how the cluster recovered after the run. If recovery was not checked, the error gives the reason.
     pub recovery: Result<Recovery, String>,
 }
 
 impl Outcome {
-    /// Returns the number of operations that the clients invoked, which is the denominator of msgs/op.
+    /// Returns the number of operations that the clients invoked. This is the denominator of the "messages per
+    /// operation" metric.
     pub fn operations(&self) -> usize {
         self.history.pairs().count()
     }

@@ -9,14 +9,14 @@ use super::{Run, earliest};
 use crate::generator::{Generator, Next, PinnedGenerator, Turn};
 use crate::workload::FinalPhase;
 
-/// The time that the cluster has to recover between the end of all faults and the final operations.
+/// How long the final phase waits for the cluster to recover after all faults have ended.
 pub(crate) const RECOVERY_PERIOD: Duration = Duration::from_secs(10);
 
 /// The result of polling the generator.
 enum PollResult {
     /// An operation was invoked. The field is the time at which the operation was due.
     Invoked(Duration),
-    /// No operation can start until the given time or, with `None`, until another operation completes.
+    /// No operation can start before the given time. `None` means that a pending operation must complete first.
     Wait(Option<Duration>),
     /// The generator is exhausted.
     Done,
@@ -31,13 +31,14 @@ impl Run<'_> {
     ) -> Result<()> {
         let time_limit = self.plan.settings.time_limit;
         let fault_free_tail = self.plan.fault_free_tail;
+        // `steering` is set if the run accepts commands, for example from an interactive user.
         let has_traffic = self.plan.settings.rate > 0.0 || self.plan.steering.is_some();
         self.generator = Some(if has_traffic {
             self.with_rate_control(generator)
         } else {
-            // The rate is 0, so replace the generator's operations with an empty list. The generator still observes the
-            // operations of the adversary (a fault that sends its own requests), because the final phase may depend on
-            // them.
+            // The rate is 0, so pin the generator to an empty list of operations. The original generator is kept only
+            // to observe the operations of the adversary, a fault that sends its own requests. The final phase may
+            // depend on those operations.
             Box::new(PinnedGenerator::new(Vec::new(), generator))
         });
         let faults_end = start + time_limit.saturating_sub(fault_free_tail);
@@ -53,19 +54,20 @@ impl Run<'_> {
             let next_fault = earliest(next_fault, self.run_adversary(faults_end)?);
             let next_operation = match self.invoke_next(cutoff)? {
                 PollResult::Invoked(at) => {
-                    // Once the first operation starts, measure the time limit from that operation instead of `start`.
+                    // From now on, measure the time limit from the first operation instead of from `start`.
                     if std::mem::take(&mut is_first_operation) {
                         cutoff = at + time_limit;
                     }
                     continue;
                 }
                 PollResult::Wait(until) => until,
-                // Keep running until the time limit, even though there are no more operations.
+                // There are no more operations, so wait for the time limit.
                 PollResult::Done => Some(cutoff),
             };
             let next_event = earliest(earliest(next_fault, next_command), next_operation);
-            // As in Maelstrom, end the phase early if nothing else is due before the time limit. An interactive run
-            // continues, because the user may still send a command.
+            // Like Maelstrom, end the phase early if nothing else is due before the time limit. There are two
+            // exceptions: an interactive run, in which the user may still send a command, and a run without any traffic
+            // or adversary attacks.
             if next_operation.is_some_and(|at| at >= cutoff)
                 && next_event.is_some_and(|at| at >= cutoff)
                 && (has_traffic || self.attack_count > 0)
@@ -153,8 +155,8 @@ impl Run<'_> {
                 if self.admit_operation() {
                     self.begin_operation(thread, at, invocation)?;
                 } else {
-                    // The operation is skipped to shrink a failing run. Threads are assigned round-robin, so advance to
-                    // the next thread anyway. Later operations then go to the same nodes as in the original run.
+                    // Shrinking has removed this operation. Threads take turns in round-robin order, so use up this
+                    // thread's turn anyway. Later operations then go to the same nodes as in the original run.
                     self.threads.dispatch(None);
                 }
                 Ok(PollResult::Invoked(at))
@@ -164,10 +166,11 @@ impl Run<'_> {
         }
     }
 
-    /// Counts a generated operation, and returns whether to execute it. Shrinking, which minimizes a failing run,
-    /// removes operations by leaving them out of `plan.kept_operations`. Shrinking never removes operations from the
-    /// final phase. If it did, the last reads would come from the main phase, in which correct nodes may return stale
-    /// values.
+    /// Counts a generated operation, and returns whether to execute it.
+    ///
+    /// *Shrinking* minimizes a failing run by replaying it with only the operations in `plan.kept_operations`. The
+    /// operations of the final phase are always kept. Without them, the checker would take the last reads of the main
+    /// phase to be final, and those reads may be stale even on correct nodes.
     fn admit_operation(&mut self) -> bool {
         if self.is_final_phase {
             return true;
@@ -177,18 +180,20 @@ impl Run<'_> {
         self.plan.kept_operations.contains(index)
     }
 
-    /// Starts and stops the faults that are due before `end`, and returns the time of the nemesis's next action. If the
-    /// main phase ends with a fault-free period, all faults are healed at `end`.
+    /// Starts and stops the faults that are due now. Faults that are scheduled at or after `end` are ignored. If the
+    /// main phase ends with a fault-free period, heals all faults at `end`. Returns the time of the nemesis's next
+    /// action, or `None` if the nemesis has nothing left to do.
     fn run_nemesis(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
-            // Skip any faults that are still overdue one second after `end`. Faults may become due faster than they can
-            // be applied, and the run would then never end.
+            // Faults may become due faster than they can be applied. To ensure that the run ends, drop any backlog that
+            // remains one second after `end`.
             let is_in_time = |at: &Duration| *at < end && now < end + Duration::from_secs(1);
             match self.plan.nemesis.next_at().filter(is_in_time) {
                 Some(at) if at > now => return Ok(Some(at)),
                 Some(_) => {
                     self.with_faults(|nemesis, cx| nemesis.act(now, cx).into_iter().collect())?;
+                    // The nemesis also takes a turn in the threads' round-robin order.
                     self.threads.dispatch(None);
                 }
                 None if self.plan.fault_free_tail.is_zero() || self.plan.nemesis.is_over() => {

@@ -1,4 +1,4 @@
-//! The inputs of a run: its plan and its observer.
+//! The inputs of a run: the plan, which configures the run, and the observer, which receives its events.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -16,22 +16,24 @@ use crate::steering::{Command, Steering};
 use crate::trace::{LogLine, NodeState, StateReport};
 use crate::workload::{AnyWorkload, Settings};
 
-/// The configuration of a run.
+/// The configuration of a run. A run has a *main phase* of generated operations. A *final phase* may follow, for
+/// example to read the final state.
 pub struct Plan {
     /// The workload.
     pub workload: AnyWorkload,
     /// The workload's settings.
     pub settings: Settings,
-    /// A generator that replaces the workload's main phase. If it is set, there is no final phase unless
-    /// `final_operation` is also set.
+    /// A generator that replaces the workload's main phase. Setting it also disables the workload's final phase, but
+    /// `final_operation` still applies.
     pub generator: Option<Box<dyn Generator>>,
-    /// An operation that every thread executes once in the final phase. It replaces the workload's own final phase.
+    /// An operation that every client thread executes once in the final phase. It replaces the workload's own final
+    /// phase.
     pub final_operation: Option<Invocation>,
-    /// A fixed list of operations for the main phase. If the list is empty, the generator is used. The final phase is
-    /// not affected.
+    /// A fixed list of operations for the main phase. If the list is empty, the operations are generated as usual. The
+    /// final phase is not affected.
     pub pinned_operations: Vec<PinnedOperation>,
-    /// The sequence numbers of the main phase's operations to execute. The other operations are skipped to shrink a
-    /// failing run, without changing the timing of the rest.
+    /// Selects, by sequence number, which operations of the main phase are executed. *Shrinking* uses this field to
+    /// minimize a failing run. Skipping an operation does not change the timing of the other operations.
     pub kept_operations: Kept,
     /// The length of the fault-free period at the end of the main phase.
     pub fault_free_tail: Duration,
@@ -39,47 +41,50 @@ pub struct Plan {
     pub init_timeout: Duration,
     /// The latency of messages between servers.
     pub latency: Latency,
-    /// If set, in-flight messages between servers are kept here, and each is delivered independently of the others.
-    /// `None` selects Maelstrom's network model, in which each node waits for one incoming message at a time, so that a
-    /// slow message delays the others.
+    /// Selects the network model. With `Some`, the value holds the messages that are in flight between servers, and
+    /// each message is delivered independently of the others. `None` selects Maelstrom's model. There, a node receives
+    /// one message at a time, so a slow message delays the later messages to that node.
     pub in_flight: Option<InFlight>,
-    /// The active network faults. They are shared, so that code other than the nemesis can also change them during the
-    /// run.
+    /// The active network faults. The nemesis changes them during the run, and the `Rc` lets other code change them
+    /// too.
     pub faults: Rc<RefCell<Faults>>,
     /// The nemesis, which schedules the faults.
     pub nemesis: Nemesis,
-    /// The actions that the adversary is allowed to take, if the run has one. The adversary is a fault that attacks the
-    /// node in charge, in rounds.
+    /// The actions that the adversary is allowed to take, if the run has an adversary. The *adversary* is a nemesis
+    /// that attacks in rounds. In each round, it isolates the node that appears to be the leader.
     pub moves: Moves,
-    /// The seed for the adversary's choices within an attack round, such as which messages to delay.
+    /// The seed for the adversary's choices within a round, such as which messages to delay.
     pub adversary_seed: Seed,
-    /// The recorded events of an earlier run, if this run resumes that run.
+    /// If this run resumes an earlier run, the events that the earlier run recorded.
     pub prefix: Option<RecordedPrefix>,
-    /// The source of commands, such as an interactive user or a schedule, if the run accepts commands.
+    /// The source of commands that control the run while it is in progress. The source may be an interactive user or a
+    /// list of timed commands. With `None`, the run accepts no commands.
     pub steering: Option<Box<dyn Steering>>,
     /// The options of the built-in services, such as `lin-kv`.
     pub services: ServiceOptions,
-    /// The seed from which all randomness is derived.
+    /// The run's main seed, from which its random choices are derived.
     pub seed: Seed,
-    /// Selects the messages that are kept in memory.
+    /// Selects which messages are recorded in memory.
     pub recording: Recording,
     /// The log to which all messages are written during the run, if any.
     pub message_log: Option<MessageLog>,
-    /// Whether the outcome keeps the states that nodes report. The observer receives them either way.
+    /// Whether the run's result includes the states that nodes report. The observer receives these states either way.
     pub keeps_states: bool,
-    /// Whether the outcome keeps the nodes' log lines. The observer receives them either way.
+    /// Whether the run's result includes the nodes' log lines. The observer receives these lines either way.
     pub keeps_log: bool,
-    /// Whether to send more requests after the run to check that the cluster recovers. This is called the convergence
-    /// check.
+    /// Whether to perform the *convergence check*, which sends more requests after the run to see whether the cluster
+    /// recovers.
     pub checks_convergence: bool,
-    /// Whether the convergence check of a real-time run waits for values that were missing from the final reads. Such a
-    /// run is invalid either way, and waiting can double its duration.
+    /// Whether the convergence check waits for late values when the run uses real time. A *late value* was missing from
+    /// the final reads, but may still arrive. Waiting can double the run's duration, and the run is invalid whether or
+    /// not the value arrives.
     pub awaits_late_values: bool,
-    /// The faults that the convergence check injects once the cluster has recovered. They require virtual time.
+    /// Extra faults that the convergence check injects once the cluster has recovered. Only a run in virtual time
+    /// supports them.
     pub outages: Vec<Outage>,
-    /// Whether the observer sees every message that is sent.
+    /// Whether to report each message to the observer when the message is sent.
     pub log_sent: bool,
-    /// Whether the observer sees every message that is received.
+    /// Whether to report each message to the observer when the message is received.
     pub log_received: bool,
 }
 
@@ -124,25 +129,26 @@ pub trait Observer {
     /// Called when an operation is invoked or completes.
     fn operation(&mut self, _operation: &Operation) {}
 
-    /// Called when a command is executed, with the time since the history began.
+    /// Called when a command is executed. The first argument is the time since the history began.
     fn command(&mut self, _at: Duration, _command: &Command) {}
 
     /// Called with a node's full state whenever the node reports its state.
     fn state(&mut self, _state: &NodeState) {}
 
-    /// Called with each state report in its stored form, which may be a delta instead of the full state.
+    /// Called with each state report, in the form in which it is stored. That form may be a delta instead of the full
+    /// state.
     fn state_report(&mut self, _report: StateReport) {}
 
-    /// Called when a node writes a line to stderr that is not a state report.
+    /// Called for each line that a node writes to stderr, except for state reports.
     fn log_line(&mut self, _line: &LogLine) {}
 
-    /// Called when the run reaches a milestone, such as `Running test`.
+    /// Called when the run reaches a milestone. The text is a message such as `Running test`.
     fn milestone(&mut self, _text: &str) {}
 
     /// Called when a node misbehaves, or when something else needs the user's attention.
     fn warning(&mut self, _text: &str) {}
 
-    /// Called with the elapsed and total time of the main phase.
+    /// Called during the main phase, with the phase's elapsed time and its total length.
     fn progress(&mut self, _elapsed: Duration, _total: Duration) {}
 }
 

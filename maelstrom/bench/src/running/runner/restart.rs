@@ -1,24 +1,25 @@
 //! Repeats the setup of a restarted node.
 //!
-//! At the start of a run, each node replies to its setup request, such as `topology`, before it receives any other
-//! request. Nodes rely on that order, so requests to a restarted node are held back until the node has completed its
-//! setup again.
+//! Some workloads send each node a *setup request*, such as `topology`, right after `init`. At the start of a run, no
+//! other request reaches a node until the node has replied to the setup request. Nodes rely on that order. After a
+//! restart, the runner therefore holds back other requests until the node has completed its setup again.
 
 use super::Run;
 use super::calls::Purpose;
 use crate::net::{EndpointId, Message, Role, is_reply};
 use crate::workload::SetUp;
 
-/// The state of a restarted node that has not yet replied to `init` or to its setup request.
+/// The state of a restarted node whose setup is not complete yet.
 pub(super) struct PendingRestart {
-    /// The client that is waiting for the node's reply.
+    /// The client that is waiting for the node's reply to `init` or to the setup request. This client's messages are
+    /// never held back.
     client: EndpointId,
     held_messages: Vec<Message>,
 }
 
 impl Run<'_> {
-    /// Starts holding back requests to a restarted node, if the node needs a setup request. `client` is the client that
-    /// sends `init` to the node.
+    /// If a restarted node needs a setup request, starts holding back other requests to that node. `client` is the
+    /// client that sends `init` to the node.
     pub(super) fn begin_restart(&mut self, node: usize, client: EndpointId) {
         if self.setup_for_restart(node).is_some() {
             let held_messages = Vec::new();
@@ -47,6 +48,8 @@ impl Run<'_> {
         if let Some(restart) = self.pending_restarts.get_mut(&node) {
             restart.client = client;
         }
+        // This is the new client's first request, so its `msg_id` is 1. `Purpose::Notification` means that the content
+        // of the reply is ignored.
         self.call(client, node, setup.request, 1, Purpose::Notification);
     }
 
@@ -65,8 +68,8 @@ impl Run<'_> {
         }
     }
 
-    /// Ends a node's restart and delivers the held messages. Does nothing unless `client` made the call that the
-    /// restart was waiting for.
+    /// Handles the end of a call from `client` to `node`. If the node's restart was waiting for that call, ends the
+    /// restart and delivers the held messages.
     pub(super) fn end_restart(&mut self, node: usize, client: EndpointId) {
         if self
             .pending_restarts

@@ -1,8 +1,9 @@
-//! Resumes a recorded run from a given time, by replaying the earlier events (the prefix) to new node processes.
+//! Resumes a recorded run from a given time. The events before that time are the *prefix*. This module starts new node
+//! processes, and restores their state by replaying the prefix.
 //!
-//! Each process receives the recorded messages at their original times. The messages that a process sends are not
-//! delivered, because the recording determines what arrives. Its replies are only compared with the recorded replies.
-//! After the prefix, the run continues normally.
+//! Each process receives the recorded messages at their original times. The messages that a process sends during the
+//! replay are not delivered, because the recording determines what arrives. The replay only checks that the process's
+//! replies match the recorded replies. After the prefix, the run continues normally.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -62,7 +63,7 @@ impl RecordedPrefix {
     }
 }
 
-/// Identifies a reply by the index of the sending node, the name of the receiver, and its `in_reply_to`.
+/// Identifies a reply: (index of the sending node, name of the receiver, value of `in_reply_to`).
 type ReplyKey = (usize, String, u64);
 
 /// The nodes' replies in the recorded run and in the replay.
@@ -73,8 +74,8 @@ struct Replies {
 }
 
 impl Replies {
-    /// Adds the body of a reply to `replies`. `set_fields` names the fields whose arrays are compared as unordered
-    /// sets.
+    /// Adds `body` to `replies`, or does nothing if `body` is not a reply. `set_fields` names the fields that hold
+    /// sets. Their elements are sorted, so that order does not affect the comparison.
     fn record(
         replies: &mut BTreeMap<ReplyKey, Json>,
         set_fields: &[&str],
@@ -100,7 +101,7 @@ impl Replies {
     }
 
     /// Returns a warning for each node whose replies differ from the recording. The warning gives the number of
-    /// differences and the first example.
+    /// differing replies, and shows the first of them.
     fn differences(&self, nodes: &[String]) -> Vec<String> {
         let mut by_node: BTreeMap<usize, (usize, String)> = BTreeMap::new();
         for (key, recorded) in &self.recorded {
@@ -138,6 +139,7 @@ impl Run<'_> {
         let mut faults = faults.peekable();
         let mut replies = Replies::default();
         let mut in_flight: BTreeMap<u64, Message> = BTreeMap::new();
+        // The time at which the prefix ends. It is unknown until the message log shows when the history began.
         let mut end = Duration::MAX;
         for line in prefix.messages.lines() {
             // If the recorded run was killed, its last line may be truncated.
@@ -151,6 +153,7 @@ impl Run<'_> {
             if at > end {
                 continue;
             }
+            // A fault's time is relative to `self.origin`, which is the start of the history on the host's clock.
             while let Some(fault) = faults.next_if(|fault| self.origin + fault.time <= at) {
                 self.replay_until(self.origin + fault.time, &mut replies)?;
                 self.replay_fault(fault)?;
@@ -218,10 +221,11 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits briefly for replies that are in the recording but not yet in the replay. Without this wait, a slow node
-    /// would be reported as behaving differently.
+    /// Waits briefly for any recorded replies that the nodes have not yet sent in the replay. Without this wait, a node
+    /// that is merely slow would be reported as answering differently.
     fn await_late_replies(&mut self, replies: &mut Replies) -> Result<()> {
-        /// The maximum time to wait for the replies. On a busy machine, a process can wait this long for a CPU core.
+        /// The maximum time to wait for the replies. On a busy machine, a process may have to wait this long for a CPU
+        /// core.
         const TIMEOUT: Duration = Duration::from_secs(2);
         const POLL_INTERVAL: Duration = Duration::from_millis(10);
         let deadline = self.host.now() + TIMEOUT;
@@ -253,7 +257,8 @@ impl Run<'_> {
                     }
                 }
                 Event::Exited { node, report } => return Err(self.node_exit_error(node, &report)),
-                // Ignore new crashes, because the prefix has its own recorded faults.
+                // `Crash` is a request from the host to kill and restart a node. Ignore it, because the replay must
+                // inject only the recorded faults.
                 Event::Crash { .. } | Event::TimeReached | Event::Woken => {}
             }
         }
@@ -275,7 +280,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns the endpoint with this name. An unknown name is registered as a new client.
+    /// Returns the endpoint called `name`. If there is no such endpoint, registers a new client with that name.
     fn recorded_endpoint(&mut self, name: &str) -> EndpointId {
         match self.net.resolve(name) {
             Ok(endpoint) => endpoint,
@@ -291,7 +296,8 @@ impl Run<'_> {
     fn replay_delivery(&mut self, message: Message) {
         match self.net.role(message.dest) {
             Role::Node => self.deliver_to_node(message.dest.index(), message),
-            // Apply the request to update the service's state. Discard the reply, which is already in the recording.
+            // Let the service handle the request, so that the service's state is restored. Discard the reply, which is
+            // already in the recording.
             Role::Service => {
                 let requester = self.net.name(message.src).clone();
                 let handler = self.services.get_mut(&message.dest);
@@ -303,7 +309,7 @@ impl Run<'_> {
         }
     }
 
-    /// Copies the history, the faults and the in-flight messages of the prefix into this run.
+    /// Copies the prefix's history, active faults and in-flight messages into this run.
     fn adopt_prefix(
         &mut self,
         prefix: RecordedPrefix,

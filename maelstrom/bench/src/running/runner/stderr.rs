@@ -1,4 +1,4 @@
-//! Records the state reports and log lines that nodes write to stderr.
+//! Records what nodes write to stderr. Each line is either a report of the node's state or an ordinary log line.
 
 use std::collections::BTreeMap;
 
@@ -12,18 +12,20 @@ use crate::trace::{Log, LogLine, NodeState, StateReport, StateUpdate};
 
 /// The data collected from the stderr of all nodes.
 pub(super) struct StderrRecorder {
-    /// The reported states. Empty unless the plan sets `keeps_states`.
+    /// The reported states. They are kept here only if the run's plan sets `keeps_states`.
     pub states: Vec<NodeState>,
     /// The number of states that were dropped because `state_quota` was used up.
     pub omitted_states: u64,
     state_quota: Quota,
-    /// The latest state of each running node. A node may report only a delta, which is applied to this state.
+    /// The latest full state of each running node. If a node reports a delta instead of a full state, the delta is
+    /// applied to this state.
     latest_states: BTreeMap<usize, LatestState>,
-    /// The log lines. Empty unless the plan sets `keeps_log`.
+    /// The log lines. They are kept here only if the run's plan sets `keeps_log`.
     pub log: Log,
     log_quota: Quota,
-    /// The lines that arrived before the history began, and that therefore have no timestamp yet. Each line is paired
-    /// with the ID that the next message had when the line arrived, which orders the line relative to the messages.
+    /// The lines that arrived before the history began. They have no timestamp yet, because timestamps are relative to
+    /// the start of the history. Each line is paired with the ID of the next network message, which shows where the
+    /// line belongs among the messages.
     early_lines: Vec<(StderrLine, u64)>,
     early_quota: Quota,
 }
@@ -44,8 +46,8 @@ impl Default for StderrRecorder {
 }
 
 impl Run<'_> {
-    /// Fetches new stderr lines from the host, and records them. The lines are buffered as long as the start time of
-    /// the history is unknown.
+    /// Fetches new stderr lines from the host that runs the nodes, and records them. The *origin* is the time at which
+    /// the history starts. Until the origin is known, the lines are only buffered.
     pub(super) fn collect_stderr(&mut self, is_origin_known: bool) {
         let next_message = self.net.next_id();
         let lines = self
@@ -70,7 +72,8 @@ impl Run<'_> {
         }
     }
 
-    /// Discards the state of a restarting node, so that changes from its new process are not applied to the old state.
+    /// Forgets the last reported state of a node that restarts. Otherwise deltas from the node's new process would be
+    /// applied to the state of its old process.
     pub(super) fn clear_reported_state(&mut self, node: usize) {
         self.collect_stderr(self.is_setup_complete);
         self.stderr.latest_states.remove(&node);
@@ -82,8 +85,8 @@ impl Run<'_> {
         let state = latest_state.as_str().to_owned();
         self.audit
             .record_state(line.at.saturating_sub(self.origin), line.node, &state);
-        // Charge the quota for the data that is actually stored. With `keeps_states`, that is the full state, which is
-        // kept in memory. Otherwise it is only the update, which the observer writes to a file.
+        // Charge the quota for the data that is actually stored. With `keeps_states`, the full state is stored in
+        // memory. Otherwise only the update is stored: `self.observer` writes it to a file.
         let stored_text = if self.plan.keeps_states {
             &state
         } else {
@@ -127,7 +130,7 @@ impl Run<'_> {
         }
     }
 
-    /// Returns the time of a line in microseconds since the history began.
+    /// Returns the time at which a line arrived, in microseconds since the history began.
     fn timestamp_us(&self, line: &StderrLine) -> i64 {
         line.at.as_micros() as i64 - self.origin.as_micros() as i64
     }

@@ -1,5 +1,5 @@
-//! Executes commands during a run, such as killing a node or sending a request. The commands come from an interactive
-//! user or from a prerecorded schedule.
+//! Executes *steering* commands, which control a run while it is in progress. For example, a command can kill a node or
+//! send a request. The commands come from an interactive user or from a prerecorded schedule.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -18,21 +18,23 @@ use crate::generator::{Generator, Invocation, TimeScaled};
 use crate::steering::{Command, IssuedCommand, MessageName, Response, Steering};
 use crate::workload::{Phases, Settings, Step};
 
-/// The rate used to create the workload's generator if the configured rate is 0. The generator is then slowed to a
-/// stop, until a command raises the rate.
+/// If the configured rate is 0, the workload's generator is created with this rate instead. Its speed factor is then
+/// set to 0, so it produces nothing until a command raises the rate.
 const PLACEHOLDER_RATE: f64 = 10.0;
 
-/// The minimum latency between servers while the run is in slow motion, which a `Pace` command below 1 selects.
+/// The minimum latency between servers in slow motion. A run is in slow motion after a `Pace` command sets the pace
+/// (the speed of time) below 1.
 const MIN_SLOW_MOTION_LATENCY: Duration = Duration::from_millis(1);
 
-/// The `:f` value in the history for a request that does not match any operation of the workload.
+/// A *manual request* is a request that comes from a command, not from the workload's generator. If it matches no
+/// operation of the workload, its history entries use this value for `:f`.
 const MANUAL_REQUEST_F: &str = "request";
 
-/// The state that commands control.
+/// The settings of a run that steering commands can change.
 pub(super) struct SteeringState {
-    /// The factor by which the generator's rate is multiplied.
+    /// The speed factor, which multiplies the generator's rate.
     speed: Rc<Cell<f64>>,
-    /// The workload's request rate when that factor is 1.
+    /// The workload's request rate when `speed` is 1.
     full_rate: f64,
     /// Whether the main phase was ended by a command.
     pub(super) is_stopped: bool,
@@ -61,8 +63,10 @@ impl Response {
 }
 
 impl Run<'_> {
-    /// Returns the workload's phases. If the run accepts commands, the main phase has a generator even if the initial
-    /// rate is 0, so that a command can raise the rate.
+    /// Returns the workload's phases.
+    ///
+    /// If the run accepts commands, a command may raise the rate later. The main phase then needs a working generator
+    /// even if the initial rate is 0.
     pub(super) fn workload_phases(&mut self) -> Phases {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         if self.plan.steering.is_none() {
@@ -82,7 +86,7 @@ impl Run<'_> {
         phases
     }
 
-    /// Warns about scheduled commands that never ran because the main phase reached its time limit first.
+    /// Warns if the main phase reached its time limit before all scheduled commands had run.
     pub(super) fn warn_about_late_commands(&mut self, mut steering: Box<dyn Steering>) {
         let Some(first_due_at) = steering
             .next_at()
@@ -170,9 +174,10 @@ impl Run<'_> {
         index.expect("node names were validated with the command")
     }
 
-    /// Converts a command to a form that can be replayed. Message IDs differ between runs, so this form identifies a
-    /// message as the nth message from its sender to its receiver. A `Step` command becomes the delivery of the oldest
-    /// message in flight.
+    /// Converts a command to a form that can be replayed, or returns the reason for refusing it.
+    ///
+    /// Message IDs differ between runs, so the result instead identifies a message as the nth message from its sender
+    /// to its receiver. `Command::Step` is converted to a command that delivers the oldest message in flight.
     fn make_replayable(&self, mut command: Command) -> Result<Command, String> {
         let to_message_name = |(src, dest, nth): LinkPosition| {
             let [from, to] = [src, dest].map(|endpoint| self.net.name(endpoint).to_string());
@@ -239,7 +244,8 @@ impl Run<'_> {
 
     fn set_pace(&mut self, pace: f64) {
         self.host.set_pace(pace);
-        // Set a minimum latency in slow motion, because messages with zero latency would still arrive instantly.
+        // Set a minimum latency in slow motion. Otherwise a message with zero latency would arrive instantly at any
+        // pace.
         let min_latency = if pace < 1.0 {
             MIN_SLOW_MOTION_LATENCY
         } else {
@@ -253,7 +259,7 @@ impl Run<'_> {
 
     fn control_message(&mut self, message: &MessageName, action: MessageAction) {
         let MessageName::OnLink { from, to, nth } = message else {
-            unreachable!("a command names messages by their link before it is followed");
+            unreachable!("`make_replayable` has replaced message IDs with link positions");
         };
         let endpoints = (self.net.resolve(from), self.net.resolve(to));
         if let (Ok(src), Ok(dest), Some(control)) =
@@ -265,8 +271,8 @@ impl Run<'_> {
         }
     }
 
-    /// Sends a user's request to a node. If an operation of the workload would send the same body, the request is
-    /// recorded as that operation.
+    /// Sends a manual request to a node. If an operation of the workload would send the same body, the history records
+    /// the request as that operation.
     fn send_manual_request(
         &mut self,
         node: usize,
@@ -303,8 +309,11 @@ impl Run<'_> {
         is_exact_match.then_some(invocation)
     }
 
-    /// Returns the index of an idle extra worker for `node`, creating one if necessary. Extra workers belong to no
-    /// client thread. They send the requests of a user or of the adversary (a fault that sends its own requests).
+    /// Returns the index of an idle extra worker for `node`, creating one if necessary.
+    ///
+    /// A *worker* performs one operation at a time. Each of the workload's client threads has one worker, and any
+    /// further workers are *extra*. Extra workers send manual requests, and the requests of the adversary (a nemesis
+    /// that also acts as a client).
     pub(super) fn idle_extra_worker(&mut self, node: usize) -> usize {
         let thread_count = self.threads.len();
         let mut extra_workers = self.workers[thread_count..].iter();
@@ -316,7 +325,8 @@ impl Run<'_> {
         self.workers.len() - 1
     }
 
-    /// Records and forwards the response to a user's request that does not match any operation.
+    /// Completes a manual request that matches no operation of the workload. Records the response in the history, and
+    /// sends it to `response_sender` if there is one.
     pub(super) fn end_manual_request(
         &mut self,
         node: usize,
@@ -334,7 +344,8 @@ impl Run<'_> {
         }
     }
 
-    /// Adds a nemesis entry to the history for a request that does not match any operation, or for its reply.
+    /// Records a manual request or its reply as a nemesis entry in the history. `key` is `"body"` for the request and
+    /// `"reply"` for the reply.
     fn record_manual_request(&mut self, node: usize, key: &'static str, body: &Json) {
         let node = self.plan.settings.nodes[node].as_str();
         let value = Value::map([("node", node.into()), (key, Value::from_json(body))]);
@@ -360,7 +371,7 @@ impl Run<'_> {
     }
 }
 
-/// Sends the response to a command, if the receiver is still waiting.
+/// Sends a command's response. Does nothing if the issuer of the command has stopped waiting.
 pub(super) fn respond(sender: Sender<Response>, response: Response) {
     let _ = sender.send(response);
 }

@@ -1,4 +1,4 @@
-//! Tests of the runner with scripted nodes in virtual time.
+//! Tests the runner. The nodes are scripted, and time is virtual.
 
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -13,7 +13,8 @@ use crate::host::RecentOutput;
 use crate::seed::Seed;
 use crate::workload::{AnyWorkload, Broadcast, Echo, Settings, UniqueIds};
 
-/// A host that runs no processes. The `script` function immediately maps each input message to a node's output lines.
+/// A host that runs no processes. For each message to a node, `script` receives the node's index and the message, and
+/// returns the node's output lines. A line of the form `EXIT <report>` makes the node exit.
 struct ScriptedHost<F> {
     script: F,
     now: Duration,
@@ -92,7 +93,8 @@ fn run_scripted(
     run(plan, &mut host, &mut NoopObserver)
 }
 
-/// Builds the reply to a request, and merges the fields of `overrides` into its body. A null value removes the field.
+/// Builds the reply to a request, and merges the fields of `overrides` into the reply's body. A null value in
+/// `overrides` removes that field.
 fn reply_to(message: &Json, overrides: Json) -> Json {
     let request = &message["body"];
     let mut body = json!({
@@ -115,14 +117,15 @@ fn is_init(message: &Json) -> bool {
     message["body"]["type"] == "init"
 }
 
-/// Runs one node that responds to `init` with the lines from `reply`, and returns the error that aborts the run.
+/// Runs one node, and returns the error that aborts the run. `reply` returns the node's output lines for each message,
+/// starting with `init`.
 fn init_failure(output: RecentOutput, reply: impl Fn(&Json) -> Vec<String>) -> String {
     let outcome = run_scripted(Arc::new(Echo), 1, output, |_, message| reply(message));
     format!("{:#}", outcome.failure.expect("the run aborts"))
 }
 
-/// Runs the echo workload on one node. `replies` receives the request's number, the request and the correct reply, and
-/// returns the node's output lines.
+/// Runs the echo workload on one node. For each request, `replies` returns the node's output lines. Its arguments are
+/// the request's number (from 1), the request and the correct reply.
 fn run_echo(replies: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
     let requests = Cell::new(0);
     run_scripted(Arc::new(Echo), 1, RecentOutput::default(), |_, message| {
@@ -174,7 +177,7 @@ fn invalid_init_reply_is_explained() {
     );
     let wrong_dest_error = init_failure(no_output(), |message| {
         if !is_init(message) {
-            // The misaddressed reply is delivered to the node itself. Ignore it.
+            // The reply below is addressed to `n0`, so the node receives its own reply. Ignore that message.
             return Vec::new();
         }
         let mut reply = reply_to(message, json!({}));
@@ -257,6 +260,7 @@ fn duplicate_and_stray_replies_are_counted() {
     });
     assert!(outcome.failure.is_none());
     assert_eq!(count_entries(&outcome, Kind::Ok), outcome.operations());
+    // The stray reply causes the `NoReply` warning, because it does not answer the client's request.
     assert_eq!(
         warning_kinds(&outcome),
         [WarningKind::NoReply, WarningKind::DuplicateReply]
@@ -277,6 +281,7 @@ fn text_after_message_is_ignored_with_warning() {
         warning_kinds(&outcome),
         [WarningKind::MalformedLine, WarningKind::TextAfterMessage]
     );
+    // All three faulty lines violate the protocol, but only the malformed line would be fatal in Maelstrom.
     assert_eq!(
         (
             outcome.protocol_violations(),
@@ -316,6 +321,7 @@ fn malformed_error_reply_details_appear_in_history() {
 
 #[test]
 fn big_integers_are_preserved_exactly() {
+    // The prefix is 2^80, so no ID fits into 64 bits.
     let mut ids = (1_u64..).map(|n| format!("1208925819614629174706176{n}"));
     let outcome = run_scripted(
         Arc::new(UniqueIds),
@@ -325,6 +331,7 @@ fn big_integers_are_preserved_exactly() {
             if is_init(message) {
                 return vec![reply_to(message, json!({})).to_string()];
             }
+            // 0 and 9 are placeholders. They are replaced in the text, because `Json` cannot hold such large integers.
             let reply = reply_to(message, json!({ "id": 0, "msg_id": 9 })).to_string();
             let id = ids.next().expect("the sequence is infinite");
             let reply = reply.replace("\"id\":0", &format!("\"id\":{id}"));
@@ -340,6 +347,7 @@ fn big_integers_are_preserved_exactly() {
         .collect();
     assert!(!values.is_empty());
     for (n, value) in (1..).zip(&values) {
+        // In EDN, the suffix `N` marks a big integer.
         assert_eq!(*value, format!("1208925819614629174706176{n}N"));
     }
 }

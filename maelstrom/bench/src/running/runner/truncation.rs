@@ -1,4 +1,5 @@
-//! Warns if the message log or the state log reached its size limit.
+//! Warns if a run's message log or state log reached its size limit. The state log records the states that nodes report
+//! about themselves.
 
 use super::{Run, WarningKind};
 use crate::limits::{
@@ -7,7 +8,7 @@ use crate::limits::{
 use crate::store::{MESSAGES_FILE, STATES_FILE};
 
 impl Run<'_> {
-    /// Adds one warning if any messages or states were omitted because their file was full.
+    /// Adds a single warning if either log was full and had to omit entries.
     pub(super) fn warn_if_truncated(&mut self) {
         let omitted_messages = self.net.journal().omitted_from_log();
         let mut limits_reached = Vec::new();

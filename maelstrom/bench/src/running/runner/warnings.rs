@@ -1,4 +1,4 @@
-//! Warnings about a run. They do not affect the checkers' verdict.
+//! Warnings about a test run. A warning does not change the run's verdict (valid, invalid or unknown).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,8 +11,8 @@ use super::audit::Finding;
 #[non_exhaustive]
 pub enum WarningKind {
     /// An error reply that the workload does not normally produce.
-    // The first three kinds have negative discriminants. This makes them sort first without changing the numbers of the
-    // other kinds, which start at 0.
+    // The discriminants are public, and `MalformedLine` must remain 0. The three kinds that must sort before it
+    // therefore have negative discriminants.
     ErrorReply = -3,
     /// A stack trace on standard error.
     StackTrace,
@@ -24,7 +24,7 @@ pub enum WarningKind {
     UnknownSource,
     /// A message to an endpoint that does not exist.
     UnknownDestination,
-    /// A message to a client that was closed after it received its reply or timed out.
+    /// A message to a client that no longer exists, because the client had already received its reply or timed out.
     ReplyToGoneClient,
     /// A malformed or unsupported request to a service.
     BadServiceRequest,
@@ -32,13 +32,14 @@ pub enum WarningKind {
     TextAfterMessage,
     /// A reply that has forbidden fields or lacks required fields.
     MalformedReply,
-    /// A message that was sent to a waiting client but is not the reply to the client's request.
+    /// A message that reached a waiting client but did not answer its request, because `in_reply_to` was missing or
+    /// wrong.
     NoReply,
     /// A reply that arrived after the client had stopped waiting.
     LateReply,
     /// A second reply to a request.
     DuplicateReply,
-    /// A reply from a different node than the one that received the request.
+    /// A reply from the wrong node: the client had sent its request to a different node.
     ForeignReply,
     /// A message that a node sent before it replied to `init`.
     MessageBeforeInit,
@@ -46,25 +47,25 @@ pub enum WarningKind {
     UnloggedOutput,
     /// A fault that could not take effect.
     IneffectiveFault,
-    /// A node that exited on its own during an interactive run.
+    /// A node that exited by itself during an interactive run (a run that the user controls by hand).
     NodeExited,
-    /// Two nodes whose state reports (`state` lines on standard error) claim leadership of the same term.
+    /// Two nodes that claim to lead the same term. Nodes make such claims in `state` lines on standard error.
     TwoLeaders,
     /// A log entry that changed after a `state` line had reported it as committed.
     CommittedEntryChanged,
-    /// A committed Kafka offset that later decreased or disappeared on the node that had acknowledged it.
+    /// A committed Kafka offset that decreased or disappeared on the very node that had acknowledged the commit.
     CommittedOffsetLost,
     /// Acknowledged transactional writes that never became readable on a node.
     UnreadableWrites,
     /// Nodes that wait for each other's replies while their clients time out.
     Deadlock,
-    /// A message that a node kept retrying until the run ended, even though the message was delivered.
+    /// A message that was delivered, but that its sender kept resending until the run ended.
     EndlessRetry,
-    /// A partition or message loss that dropped no message.
+    /// A partition or a period of message loss that did not actually drop any message.
     UntestedFault,
     /// A simulated run that behaved differently when it was replayed.
     ReplayDiffers,
-    /// Messages or states that were not stored because their file reached its size limit.
+    /// Messages or node states that were left out of the run's files because a file reached its size limit.
     TruncatedRecord,
     /// A read of a value that no client wrote.
     UnwrittenValue,
@@ -72,33 +73,35 @@ pub enum WarningKind {
     OwnWriteMissed,
     /// A key on which the nodes still disagree long after the last write and the last fault.
     DivergedReplicas,
-    /// A committed Kafka offset that was acknowledged by one node but never listed by another.
+    /// A Kafka offset that one node committed, but that another node never returned from `list_committed_offsets`.
     UnreplicatedOffset,
     /// Requests that keep failing, or replicas that keep differing, long after the last fault.
     Stuck,
-    /// Acknowledged values that no node has long after the last fault.
+    /// Acknowledged values that are still missing from every node long after the last fault.
     LostValues,
     /// A node that refuses or ignores most requests although there are no faults.
     RefusedRequests,
-    /// Acknowledged values that were missing from the reads during the run, but arrived later.
+    /// Acknowledged values that were missing from the run's reads, but became visible later.
     LateValues,
-    /// A cluster that needs more than 10 s after a fault to serve requests again.
+    /// A cluster that takes more than 10 s to resume serving requests after a fault.
     SlowRecovery,
-    /// A majority that does not serve requests while a minority is down or partitioned away.
+    /// A cluster that stops serving requests although only a minority of its nodes is down or partitioned away.
     UnavailableMajority,
     /// Traffic between nodes that keeps growing although there are no requests and no faults.
     GrowingTraffic,
-    /// A node that crashed or sent a malformed reply after the run, so that the check of the cluster's recovery has no
-    /// result.
+    /// A recovery check that ended without a result, because a node crashed or sent a malformed reply. The recovery
+    /// check follows the run, and tests whether the cluster has recovered from its faults.
     AbortedCheck,
-    /// A read of a value that cannot have reached the reader through messages.
+    /// A read that returned another node's value although no chain of messages could have carried it. The nodes may be
+    /// sharing a file, a socket or memory.
     SideChannel,
 }
 
 impl WarningKind {
-    /// The kinds that concern the protocol and node processes. Despite its name, this is not every kind: the array's
-    /// length is part of its public type, so adding kinds would be a breaking change. Use [`WarningKind::all`] for
-    /// every kind.
+    /// Only the kinds that concern the protocol and the node processes. Despite its name, this array is incomplete. Use
+    /// [`WarningKind::all`] to get every kind.
+    ///
+    /// Adding the other kinds would be a breaking change, because the array's length is part of its public type.
     pub const ALL: [WarningKind; 18] = [
         WarningKind::ErrorReply,
         WarningKind::StackTrace,
@@ -154,7 +157,7 @@ impl WarningKind {
             .copied()
     }
 
-    /// Returns the kind with this [name](WarningKind::name), as used in `results.json`.
+    /// Returns the kind that has this [name](WarningKind::name). The file `results.json` uses these names.
     pub fn from_name(name: &str) -> Option<WarningKind> {
         WarningKind::all().find(|kind| kind.name() == name)
     }
@@ -169,7 +172,7 @@ impl WarningKind {
         self.labels().plural
     }
 
-    /// Returns a count with its label: `1 late reply`, `3 late replies`.
+    /// Formats a count with the singular or plural label, as in `1 late reply` or `3 late replies`.
     pub fn counted(self, count: u64) -> String {
         let Labels {
             singular, plural, ..
@@ -352,12 +355,13 @@ impl WarningKind {
         }
     }
 
-    /// Returns whether a warning of this kind proves a bug in the nodes, even if the verdict is valid. A run with such
-    /// a warning does not solve its challenge.
+    /// Returns whether a warning of this kind proves that the nodes have a bug, even if the verdict is valid. The nodes
+    /// then do not count as a solution to the challenge under test.
     pub fn proves_bug(self) -> bool {
-        // Maelstrom stops reading a node's output after such a violation, so the run would fail under Maelstrom.
+        // After some protocol violations, Maelstrom stops reading the node's output, so the run would fail there.
         let fails_on_maelstrom = self.is_violation() && self.is_fatal_in_maelstrom();
         fails_on_maelstrom
+            // The statuses that are worse than `Slow` are `Stuck` and `Lost`.
             || self.recovery_status() > Some(RecoveryStatus::Slow)
             || matches!(
                 self,
@@ -372,7 +376,8 @@ impl WarningKind {
             )
     }
 
-    /// Returns the recovery status that this kind of warning implies, if any.
+    /// Returns what this kind of warning says about the cluster's recovery from faults. Returns `None` if the kind is
+    /// unrelated to recovery.
     pub fn recovery_status(self) -> Option<RecoveryStatus> {
         match self {
             WarningKind::LateValues | WarningKind::SlowRecovery => Some(RecoveryStatus::Slow),
@@ -390,8 +395,8 @@ impl WarningKind {
         self.proves_bug()
     }
 
-    /// Returns whether Maelstrom ignores all further output of a node after this kind of problem. A run that is valid
-    /// under Eddy would then fail under Maelstrom.
+    /// Returns whether Maelstrom stops reading a node's output after this kind of problem. A run that is valid under
+    /// Eddy (this test harness) would then fail under Maelstrom.
     pub fn is_fatal_in_maelstrom(self) -> bool {
         matches!(
             self,
@@ -408,8 +413,8 @@ impl WarningKind {
         self.is_fatal_in_maelstrom()
     }
 
-    /// Returns whether this kind is a protocol violation. A late reply to a client that has timed out is not a
-    /// violation.
+    /// Returns whether this kind is a violation of Maelstrom's protocol. Replying to a client that has already timed
+    /// out is not a violation.
     pub fn is_violation(self) -> bool {
         matches!(
             self,
@@ -439,14 +444,14 @@ impl fmt::Display for WarningKind {
 
 /// A problem in a run that needs the user's attention, with its number of occurrences.
 ///
-/// It prints as `n0: 3 late replies, the first: …`.
+/// A warning is displayed in the form `n0: 3 late replies, the first: …`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
     /// What happened.
     pub kind: WarningKind,
     /// The name of the affected node, or `None` if the warning concerns the whole run.
     pub node: Option<String>,
-    /// The number of occurrences, or the number of bytes for unlogged output.
+    /// The number of occurrences. For `WarningKind::UnloggedOutput`, this is the number of bytes instead.
     pub count: u64,
     /// A description of the first occurrence, in one or two sentences.
     pub first: String,
@@ -466,7 +471,7 @@ impl fmt::Display for Warning {
     }
 }
 
-/// The warnings of a run, collected by kind and node.
+/// The warnings of a run, as a map from `(kind, node index)` to `(count, text of the first occurrence)`.
 #[derive(Debug, Default)]
 pub(super) struct Warnings(BTreeMap<(WarningKind, Option<usize>), (u64, String)>);
 
@@ -500,7 +505,7 @@ impl Warnings {
         matching_entries.map(|(_, (count, _))| count).sum()
     }
 
-    /// Adds the audit's findings.
+    /// Adds the findings of the `audit` module, which looks for bugs that the checkers miss.
     pub(super) fn add_findings(&mut self, findings: impl IntoIterator<Item = Finding>) {
         for finding in findings {
             self.add_many(finding.kind, finding.node, finding.count, &finding.text);

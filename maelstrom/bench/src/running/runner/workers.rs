@@ -1,6 +1,8 @@
-//! Executes client operations, and maps replies, errors and timeouts to `ok`, `fail` or `info`. A worker executes one
-//! operation at a time. Every client thread has a worker, and extra workers send the requests of a user or of the
-//! adversary (a fault that sends its own requests).
+//! Executes client operations, and records the outcome of each as `ok`, `fail` or `info`.
+//!
+//! A *worker* executes one operation at a time. Every client thread has its own worker. *Extra workers* belong to no
+//! thread, and send manual requests and probes. *Manual requests* come from an interactive user or a schedule. *Probes*
+//! come from the adversary, a nemesis that also acts as a client.
 
 use std::sync::mpsc::Sender;
 use std::time::Duration;
@@ -27,21 +29,21 @@ const EXCEPTION_CLASS: &str = "clojure.lang.ExceptionInfo";
 /// The placeholder for an error code that is not a 64-bit integer.
 const UNKNOWN_CODE: i64 = -1;
 
-/// Executes one operation at a time, either for a client thread or for a user or the adversary.
+/// A client thread's worker, or an extra worker.
 pub(super) struct Worker {
     /// The node that receives all of this worker's requests.
     node: usize,
     connection: Option<Connection>,
     /// The operation in progress.
     invocation: Option<Invocation>,
-    /// The index of the current operation's invocation in the history.
+    /// The history index of the current operation's `invoke` entry.
     pub(super) invocation_index: usize,
-    /// The history process ID of an extra worker. It is `None` for a client thread's worker, because `Threads` tracks
-    /// the process IDs of threads.
+    /// The process ID under which an extra worker appears in the history. It is `None` for a client thread's worker,
+    /// whose process ID is stored in `Threads`.
     process: Option<u64>,
-    /// The channel that receives the response to a manual request.
+    /// If the current operation is a manual request, its response is sent to this channel.
     pub(super) response_sender: Option<Sender<Response>>,
-    /// Set if the current operation was requested by the adversary.
+    /// The probe that the current operation belongs to, if any.
     pub(super) probe: Option<Probe>,
 }
 
@@ -60,8 +62,8 @@ struct Completion {
 }
 
 impl Worker {
-    /// Creates a worker for a node. `process` is `None` for a client thread's worker, and holds the process ID for an
-    /// extra worker.
+    /// Creates a worker that sends its requests to `node`. `process` is the process ID of an extra worker, or `None`
+    /// for a client thread's worker.
     pub fn new(node: usize, process: Option<u64>) -> Worker {
         Worker {
             node,
@@ -81,13 +83,14 @@ impl Worker {
 }
 
 impl Run<'_> {
-    /// Starts an operation on the idle worker at `worker_index`, which may be an extra worker.
+    /// Starts an operation on the worker at `worker_index`. The worker must be idle.
     pub(super) fn begin_operation(
         &mut self,
         worker_index: usize,
         at: Duration,
         invocation: Invocation,
     ) -> Result<()> {
+        // The threads' workers come first in the list, followed by the extra workers.
         if worker_index < self.threads.len() {
             self.threads.dispatch(Some(worker_index));
         }
@@ -122,7 +125,7 @@ impl Run<'_> {
         self.execute_step(worker_index, step)
     }
 
-    /// Continues a worker's operation after its request received a reply or timed out.
+    /// Continues a worker's operation when its pending request gets a reply or times out.
     pub(super) fn continue_operation(
         &mut self,
         worker_index: usize,
@@ -141,6 +144,8 @@ impl Run<'_> {
             CallOutcome::Error(code, text) => error_warning(code, text, &invocation.f, rules),
             CallOutcome::Reply(_) | CallOutcome::Timeout => None,
         };
+        // After a timeout or an indefinite error, the outcome is normally unknown (`info`). An operation without side
+        // effects, such as a read, can be recorded as failed instead.
         let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
             Kind::Fail
         } else {
@@ -189,6 +194,7 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Carries out the client's next step, which either sends a request or completes the operation.
     fn execute_step(&mut self, worker_index: usize, step: Step) -> Result<()> {
         let worker = &mut self.workers[worker_index];
         let invocation = worker
@@ -220,6 +226,7 @@ impl Run<'_> {
                 .as_ref()
                 .map(|connection| connection.endpoint),
         );
+        // As in Jepsen, a process counts as crashed after an `info` outcome, and a new process replaces it.
         let crashed = completion.kind == Kind::Info;
         let closes_connection = crashed && !self.rules.reusable;
         if closes_connection && let Some(connection) = worker.connection.take() {
@@ -275,7 +282,7 @@ impl Completion {
         }
     }
 
-    /// Creates a completion with an unknown outcome.
+    /// Creates an `info` completion (an unknown outcome), in the form in which Maelstrom records a client's exception.
     fn exception(invocation: &Invocation, text: &str) -> Completion {
         let cause = Value::map([
             ("type", Value::Symbol(EXCEPTION_CLASS.into())),
@@ -290,8 +297,9 @@ impl Completion {
     }
 }
 
-/// Returns the warning text for an unexpected error reply. Returns `None` for errors that correct nodes also send, such
-/// as `temporarily-unavailable`, `key-does-not-exist` or `precondition-failed`.
+/// Returns the warning text for an unexpected error reply to the operation named `f`. Returns `None` if a correct node
+/// could also send this error. Such errors include `temporarily-unavailable`, `key-does-not-exist` and
+/// `precondition-failed`.
 fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
     let code = code.as_i64()?;
     let name = ErrorCode::from(code);

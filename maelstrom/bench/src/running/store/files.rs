@@ -1,4 +1,4 @@
-//! Portable wrappers for file locks and symbolic links, which the standard library does not provide on every platform.
+//! Wrappers for file locks and symbolic links. The standard library does not support these features on every platform.
 
 #[cfg(not(unix))]
 pub(super) use stubs::{is_locked, link, lock};
@@ -14,7 +14,8 @@ mod unix {
 
     use rustix::fs::{FlockOperation, flock};
 
-    /// Locks a file until it is closed. Does nothing if locks are unsupported, as on some network file systems.
+    /// Locks a file. The lock is released when the file is closed. Does nothing if the file system does not support
+    /// locks, which is the case for some network file systems.
     pub fn lock(file: &File) {
         let _ = flock(file, FlockOperation::NonBlockingLockExclusive);
     }
@@ -24,7 +25,7 @@ mod unix {
         flock(file, FlockOperation::NonBlockingLockShared).is_err()
     }
 
-    /// Creates a symbolic link.
+    /// Creates a symbolic link at `link` that points to `target`.
     pub fn link(target: &Path, link: &Path) -> io::Result<()> {
         symlink(target, link)
     }

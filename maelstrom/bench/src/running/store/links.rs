@@ -1,5 +1,6 @@
-//! Maintains the symbolic links in a store, the directory that holds all runs. `current` points to the run that started
-//! last, and `latest` to the run that ended last.
+//! Maintains the symbolic links in a *store* (the directory that holds all runs). `current` points to the most recently
+//! started run, and `latest` points to the most recently finished run. Each workload's subdirectory also has its own
+//! `latest` link.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +12,7 @@ use super::{RunDirectory, files, write_warnings};
 
 impl RunDirectory {
     /// Points the store's `latest` links at this run. Returns a warning for each link that cannot be updated. Only the
-    /// first call has an effect, so that a later call does not take the links away from a newer run.
+    /// first call has an effect, because by the time of a second call, the links may already point to a newer run.
     pub fn link_latest(&self) -> Vec<String> {
         let (Some(root), Some(workload_directory)) = (&self.root, self.path.parent()) else {
             return Vec::new();
@@ -22,12 +23,13 @@ impl RunDirectory {
         write_warnings([
             self.link(&root.join("latest")),
             self.link(&workload_directory.join("latest")),
+            // Leave `current` unchanged, but warn if it is a real directory instead of a link.
             ensure_not_copied_link(&root.join("current")),
         ])
     }
 
-    /// Points the links of the store in `root` at this run. Use this for a run that Maelstrom wrote to a subdirectory
-    /// of that store. Returns a warning for each link that cannot be updated.
+    /// Points the `latest` and `current` links of the store `root` at this run. Use this method if Maelstrom, rather
+    /// than Eddy, wrote the run to a subdirectory of `root`. Returns a warning for each link that cannot be updated.
     pub fn link_from(&self, root: &Path, workload: &str) -> Vec<String> {
         let Ok(relative_path) = self.path.strip_prefix(root) else {
             return Vec::new();
@@ -72,8 +74,8 @@ pub(super) fn replace_atomically(
     result.with_context(|| path.display().to_string())
 }
 
-/// Returns whether `path` should be a `latest` or `current` link but is a real directory. That can happen when a store
-/// is copied.
+/// Returns whether `path` is named `latest` or `current` but is a real directory instead of a link. This happens when a
+/// store is copied with a tool that follows links.
 pub fn is_copied_link(path: &Path) -> bool {
     // Remove any trailing slash, which would make the lookup follow the link.
     let path = path.components().as_path();

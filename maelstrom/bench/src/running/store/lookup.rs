@@ -1,4 +1,5 @@
-//! Looks up values in a results map from Eddy or Maelstrom.
+//! Looks up values in a *results map*: the nested EDN map that Eddy or Maelstrom writes to `results.edn`. The map has
+//! one section per checker.
 
 use super::upstream::exceptions;
 use crate::check::Verdict;
@@ -8,14 +9,15 @@ use crate::text::{counted, cut_off};
 /// The maximum number of characters quoted from a checker's exception.
 const MAX_EXCEPTION_CHARS: usize = 300;
 
-/// Looks up a value in a results map. `path` is a space-separated list of keys, such as `stats count`.
+/// Looks up a value in a results map. `path` lists the keys of the nested maps, separated by spaces. For example,
+/// `"stats count"` selects the key `count` in the section `stats`.
 pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
     path.split(' ')
         .try_fold(results, |value, key| value.get(key))
 }
 
-/// Returns a quantile of the stable latencies in a results map, in milliseconds. A stable latency is the time until a
-/// value appears in all later reads.
+/// Returns a quantile of the stable latencies in a results map, in milliseconds. A value's stable latency is the time
+/// from its addition until every read returns it.
 pub fn stable_latency(results: &Value, quantile: f64) -> Option<f64> {
     let latencies = value_at(results, "workload stable-latencies")?.as_map()?;
     let mut latencies = latencies.iter();
@@ -31,8 +33,8 @@ pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
     names.map(str::to_owned)
 }
 
-/// Describes each checker whose verdict is not `valid`, together with the anomalies that it found. Use this for
-/// Maelstrom's results, which contain no better explanation. Returns `None` if all checkers passed.
+/// Lists the checkers whose verdict is not `valid`, each with the anomalies that it found. Returns `None` if all
+/// checkers passed. This summary is meant for Maelstrom's results, which do not include an explanation of the failure.
 pub fn failed_checkers(results: &Value) -> Option<String> {
     let sections = results.as_map()?.iter();
     let failed_sections =

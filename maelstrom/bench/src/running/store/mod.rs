@@ -1,7 +1,10 @@
-//! Stores the files of each run in a directory of its own. The tree of these directories is called the store.
+//! Stores the files of each run in a directory of its own. The tree of these directories is called the *store*. The
+//! store also has symbolic links: `current` points to the run that started last, and `latest` points to the run that
+//! ended last. Each workload has its own `latest` link, too.
 //!
-//! A run writes `test.json` before it starts and `history.edn` as it proceeds, so that even a killed run can be
-//! checked. [`RunDirectory::state`] reports whether a run is in progress, finished, aborted or killed.
+//! `test.json` is written before a run starts, and `history.edn` is written during the run. A run can therefore be
+//! checked even if its process was killed. [`RunDirectory::state`] reports whether a run is in progress, finished,
+//! aborted or killed.
 
 mod files;
 mod links;
@@ -55,12 +58,12 @@ const FAILURE_FILE: &str = "failure.txt";
 /// If `history.edn` is larger than this many bytes, `history.jsonl` is not written.
 const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 
-/// The directory of one run: `store/<workload>/<time>/`, or any other directory.
+/// The directory of one run. Its path is usually `store/<workload>/<time>/`, but it can also be outside the store.
 ///
 /// | file | content | written |
 /// |---|---|---|
 /// | `test.json` | the [`RunRecord`]: workload, options, seed, nodes | before the run |
-/// | `eddy.log`, also called `jepsen.log` | the run's log, which ends with the results | during the run |
+/// | `eddy.log`, and the link `jepsen.log` | the run's log, which ends with the results | during the run |
 /// | `history.edn` | every operation | during the run |
 /// | `messages.jsonl` | every message | during the run |
 /// | `states.jsonl` | the states that nodes reported, if any | during the run |
@@ -72,7 +75,8 @@ const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 #[derive(Debug)]
 pub struct RunDirectory {
     path: PathBuf,
-    /// The root directory of the store, which contains the `latest` and `current` links.
+    /// The root directory of the store, which contains the `latest` and `current` links. This is `None` unless the run
+    /// directory was made by `create`.
     root: Option<PathBuf>,
     /// The open `test.json` file. This process holds a lock on the file while the run is in progress.
     lock: Option<File>,
@@ -94,8 +98,8 @@ pub enum RunState {
 }
 
 impl RunDirectory {
-    /// Creates the directory `<root>/<workload>/<time>` for a new run, and points `<root>/current` at it. Runs that
-    /// start in the same millisecond get distinct timestamps.
+    /// Creates the directory `<root>/<workload>/<time>` for a new run, and points `<root>/current` at it. If another
+    /// run already has that timestamp, waits a millisecond and tries again.
     ///
     /// # Errors
     ///
@@ -119,7 +123,8 @@ impl RunDirectory {
         };
         run.root = Some(root.to_owned());
         let current = root.join("current");
-        // Copying a store can turn the link into a directory. Leave it alone here; `link_latest` warns the user later.
+        // If the store was copied from elsewhere, `current` may be a real directory instead of a link. Do not replace
+        // such a directory. `link_latest` warns the user about it later.
         if !is_copied_link(&current) {
             run.link(&current)?;
         }
@@ -192,7 +197,7 @@ impl RunDirectory {
         LineStream::create(&self.file("history.edn"), Operation::write_edn)
     }
 
-    /// Returns a stream that writes the state reports of nodes to `states.jsonl`.
+    /// Returns a stream that writes the nodes' reported states to `states.jsonl`.
     ///
     /// # Errors
     ///
@@ -210,6 +215,8 @@ impl RunDirectory {
         self.versioned_stream(LOGS_FILE, LogLine::header(), LogLine::write_line)
     }
 
+    /// Returns a stream that writes to the file `name`. `header` identifies the version of the format, and is written
+    /// just before the first item.
     fn versioned_stream<T: Send + 'static>(
         &self,
         name: &str,
@@ -223,7 +230,7 @@ impl RunDirectory {
         })
     }
 
-    /// Returns a stream that writes the log of a run to `eddy.log`, and links `jepsen.log` to it.
+    /// Returns a stream that writes the run's log to `eddy.log`. Also creates `jepsen.log` as a link to that file.
     ///
     /// # Errors
     ///
@@ -255,7 +262,7 @@ impl RunDirectory {
         warnings
     }
 
-    /// Returns whether `history.edn` is so large that a copy as `history.jsonl` is not worth its space.
+    /// Returns whether `history.jsonl` is omitted to save space. That is the case if `history.edn` exceeds 20 MB.
     pub fn omits_json_history(&self) -> bool {
         fs::metadata(self.file("history.edn")).is_ok_and(|file| file.len() > JSON_HISTORY_MAX_BYTES)
     }
@@ -269,8 +276,8 @@ impl RunDirectory {
         self.write(FAILURE_FILE, &format!("{reason}\n"))
     }
 
-    /// Writes `results.edn`, which has Maelstrom's keys, and `results.json`, which also has Eddy's additional data.
-    /// Returns a warning for each file that could not be written.
+    /// Writes `results` to `results.edn` in Maelstrom's format. Writes `json`, which also has Eddy's additional data,
+    /// to `results.json`. Returns a warning for each file that could not be written.
     pub fn write_results(&self, results: &Results, json: &serde_json::Value) -> Vec<String> {
         write_warnings([
             self.write("results.edn", &format!("{results:#}\n")),
@@ -304,8 +311,8 @@ impl RunDirectory {
     }
 }
 
-/// Creates a directory in the store at `root`. A new store gets a `.gitignore`, because runs are large and should not
-/// be committed by accident.
+/// Creates `directory`, which must be inside the store whose root is `root`. If the store is new, also gives it a
+/// `.gitignore`, because runs are large and should not be committed by accident.
 ///
 /// # Errors
 ///

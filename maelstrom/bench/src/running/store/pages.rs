@@ -1,7 +1,7 @@
 //! The interface to the code that renders the HTML pages of a run.
 //!
-//! This crate only stores runs; the `eddy` crate renders their pages. This way, a node's tests compile without the
-//! rendering code.
+//! This crate only stores runs, and the `eddy` crate renders their pages. Tests that depend only on this crate
+//! therefore do not have to compile the rendering code.
 
 use std::path::Path;
 
@@ -14,13 +14,13 @@ use crate::runner::Warning;
 /// The name of the file to which a run writes its messages.
 pub const MESSAGES_FILE: &str = "messages.jsonl";
 
-/// The name of the file to which a run writes the [state reports](crate::trace::StateLog) of its nodes.
+/// The name of the file that stores the [states](crate::trace::StateLog) that the nodes reported during a run.
 pub const STATES_FILE: &str = "states.jsonl";
 
-/// The name of the file to which a run writes the [log lines](crate::trace::LogLine) of its nodes, with their times.
+/// The name of the file that stores the nodes' timestamped [log lines](crate::trace::LogLine).
 pub const LOGS_FILE: &str = "logs.jsonl";
 
-/// The data about a finished run that is needed to render its reports.
+/// The information that is needed to render the pages of a finished run.
 pub struct RunSummary<'a> {
     /// The name of the workload.
     pub workload: &'a str,
@@ -30,7 +30,7 @@ pub struct RunSummary<'a> {
     pub command: Option<&'a str>,
     /// The operations of the clients.
     pub history: &'a History,
-    /// The messages that were kept in memory, if the run did not write them to `MESSAGES_FILE`.
+    /// The run's messages, if they were kept in memory instead of being written to `MESSAGES_FILE`.
     pub journal: Option<&'a Journal>,
     /// The reason why the run aborted, if it did.
     pub failure: Option<&'a anyhow::Error>,
@@ -39,7 +39,7 @@ pub struct RunSummary<'a> {
 }
 
 impl<'a> RunSummary<'a> {
-    /// Creates a summary from a run's record and history.
+    /// Creates a summary from a run's stored metadata (`record`) and its history.
     pub fn of(record: &'a RunRecord, history: &'a History) -> RunSummary<'a> {
         RunSummary {
             workload: &record.workload,
@@ -53,6 +53,6 @@ impl<'a> RunSummary<'a> {
     }
 }
 
-/// A function that renders the HTML pages of a run into the run's directory, and adds to the results whether rendering
-/// succeeded. It returns a warning for each page that could not be rendered.
+/// A function that renders the HTML pages of a run into the given directory. It returns a warning for each page that
+/// could not be rendered. If the caller passes `Results`, the function also records there whether rendering succeeded.
 pub type DrawPages = fn(&Path, &RunSummary<'_>, Option<&mut Results>) -> Vec<String>;

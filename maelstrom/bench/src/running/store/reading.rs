@@ -1,4 +1,5 @@
-//! Reads the files of a stored run.
+//! Reads the files of a stored run. The run may come from Eddy (this test harness) or from Maelstrom. Module `upstream`
+//! parses Maelstrom's log file.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
@@ -20,8 +21,8 @@ use crate::trace::{Log, StateLog};
 const HISTORY_FILES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
 
 impl RunDirectory {
-    /// Returns the run's parameters, or `None` if they were not stored. For a Maelstrom run, they are reconstructed
-    /// from the log.
+    /// Returns the run's record, which holds its parameters. Eddy stores the record in `test.json`. For a Maelstrom
+    /// run, the record is reconstructed from Maelstrom's log. Returns `None` if neither source is available.
     ///
     /// # Errors
     ///
@@ -44,16 +45,16 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// Returns an error if there is no history or a line cannot be parsed. The error names the file and what was
-    /// expected.
+    /// Returns an error if there is no history or a line cannot be parsed. The error message includes the file name and
+    /// describes the expected input.
     pub fn history(&self) -> Result<History> {
         for name in HISTORY_FILES {
             let path = self.file(name);
             if !path.is_file() {
                 continue;
             }
-            // Drop an unterminated last line only in Eddy's own histories. Eddy ends every line with a line break, but
-            // other programs may omit the final line break.
+            // Eddy ends every line with a line break, so in Eddy's own histories an unterminated last line is
+            // incomplete and must be dropped. Other programs may omit the final line break, so their last line is kept.
             if name == "history.edn" && self.file(RECORD_FILE).is_file() {
                 return read_complete_lines(&path)
                     .and_then(|text| history::read_edn(&text))
@@ -68,8 +69,8 @@ impl RunDirectory {
         )
     }
 
-    /// Returns the timestamped log lines of the nodes. The log is empty if there is no `logs.jsonl`, as in a Maelstrom
-    /// run.
+    /// Returns the timestamped log lines of the nodes. The result is empty if there is no `logs.jsonl`, as in a
+    /// Maelstrom run.
     ///
     /// # Errors
     ///
@@ -78,7 +79,8 @@ impl RunDirectory {
         self.read_optional(LOGS_FILE, Log::read)
     }
 
-    /// Returns the states that the nodes reported. The log is empty for a run without `states.jsonl`.
+    /// Returns the internal states that the nodes reported during the run. The result is empty if there is no
+    /// `states.jsonl`.
     ///
     /// # Errors
     ///
@@ -102,13 +104,14 @@ impl RunDirectory {
             .with_context(|| path.display().to_string())
     }
 
-    /// Returns whether this run was made by Maelstrom rather than Eddy. That is assumed if `test.json` is missing.
+    /// Returns whether this run comes from Maelstrom rather than Eddy. Any run without `test.json` counts as a
+    /// Maelstrom run.
     pub fn is_maelstrom_run(&self) -> bool {
         !self.file(RECORD_FILE).is_file()
     }
 
-    /// Returns the run's stored warnings. For a Maelstrom run, there is one warning for each logged error that made
-    /// Maelstrom ignore a node.
+    /// Returns the run's stored warnings. For a Maelstrom run, returns one warning for each node that printed an
+    /// invalid line, because Maelstrom ignores all later output of such a node.
     pub fn warnings(&self) -> Vec<Warning> {
         if self.is_maelstrom_run() {
             return upstream::warnings(&self.file(MAELSTROM_LOG_FILE));
@@ -132,7 +135,7 @@ impl RunDirectory {
         HISTORY_FILES.iter().any(|name| self.file(name).is_file())
     }
 
-    /// Returns the state of the run.
+    /// Returns the status of the run, such as running or finished.
     pub fn state(&self) -> RunState {
         let exists = |name: &str| self.file(name).is_file();
         if exists("results.json") || exists("results.edn") {
@@ -144,6 +147,8 @@ impl RunDirectory {
         if let Some(failure) = self.maelstrom_failure() {
             return RunState::Aborted(failure.to_string());
         }
+        // Eddy keeps the record file locked during a run. Maelstrom has no such file, so check for recent writes to its
+        // log instead.
         let is_running = match File::open(self.file(RECORD_FILE)) {
             Ok(record) => files::is_locked(&record),
             Err(_) => {
@@ -157,9 +162,11 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether the history is incomplete, because the run was interrupted, has aborted, or is still running. A
-    /// Maelstrom history counts as incomplete only if the run aborted, because Maelstrom does not write its history
-    /// until the last operation has completed. See also [`operation_count`](RunDirectory::operation_count).
+    /// Returns whether the history is truncated. That is the case if the run was interrupted, has aborted, or is still
+    /// running. See also [`operation_count`](RunDirectory::operation_count).
+    ///
+    /// Maelstrom writes its whole history at once, after the last operation. For a Maelstrom run, this method therefore
+    /// checks only whether the run aborted.
     pub fn is_history_truncated(&self) -> bool {
         if !self.file(RECORD_FILE).is_file() {
             return matches!(self.state(), RunState::Aborted(_));
@@ -174,17 +181,17 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether `history.edn` and `history.txt` have the same number of lines. If so, the history is complete:
-    /// `history.txt` is written after the last operation, and a full disk would not truncate both files at the same
-    /// line.
+    /// Returns whether `history.edn` and `history.txt` have the same number of lines, which shows that the history is
+    /// complete. `history.txt` is written only after the last operation, so its existence shows that the run got that
+    /// far. A full disk could still truncate the files, but not both at the same line.
     fn history_line_counts_match(&self) -> bool {
         let [edn_lines, text_lines] =
             ["history.edn", "history.txt"].map(|name| count_lines(&self.file(name)).ok());
         edn_lines.is_some_and(|lines| lines > 0) && edn_lines == text_lines
     }
 
-    /// Returns the number of operations according to the stored results. If the history has fewer operations, it was
-    /// truncated, for example by a full disk.
+    /// Returns the number of operations according to the stored results. A history with fewer operations than this has
+    /// been truncated, for example by a full disk.
     pub fn operation_count(&self) -> Option<u64> {
         let from_json =
             (self.results_json()).and_then(|results| results["stats"]["count"].as_u64());

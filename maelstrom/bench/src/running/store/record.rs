@@ -11,7 +11,8 @@ use crate::check::Availability;
 use crate::seed::Seed;
 use crate::workload::{Settings, Workload};
 
-/// The parameters of a run. They are sufficient to check the history later, and to distinguish the run from other runs.
+/// The parameters of a run. They contain everything that is needed to check the history later, and to tell this run
+/// from other runs.
 ///
 /// This struct is stored in `test.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -19,9 +20,9 @@ use crate::workload::{Settings, Workload};
 pub struct RunRecord {
     /// The name of the workload.
     pub workload: String,
-    /// The time at which the run started, with the offset of its time zone.
+    /// The date and time at which the run started, including the UTC offset.
     pub started: String,
-    /// The version of Eddy, or empty for a Maelstrom run.
+    /// The version of Eddy that performed the run. It is empty if Maelstrom performed the run.
     pub eddy: String,
     /// A one-line, human-readable description of the run.
     #[serde(default)]
@@ -33,7 +34,7 @@ pub struct RunRecord {
     /// The node program and its arguments; empty for simulated nodes.
     #[serde(default)]
     pub program: Vec<String>,
-    /// A fingerprint that distinguishes this build of the program from other builds, if known.
+    /// A fingerprint of the node program, if known. It distinguishes one build of the program from another.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program_stamp: Option<String>,
     /// The random seed. It is meaningless for a Maelstrom run; see [`known_seed`](RunRecord::known_seed).
@@ -42,9 +43,9 @@ pub struct RunRecord {
     pub nodes: Vec<String>,
     /// The number of client threads.
     pub concurrency: usize,
-    /// Operations per second over all clients.
+    /// The number of operations per second, summed over all clients.
     pub rate: f64,
-    /// The length of the main phase, in seconds.
+    /// The length of the main phase (the period in which clients send generated operations), in seconds.
     pub time_limit_s: f64,
     /// The mean latency between servers, in milliseconds.
     pub latency_ms: f64,
@@ -55,7 +56,7 @@ pub struct RunRecord {
     pub faults: Vec<String>,
     /// The mean time between faults, in seconds.
     pub fault_interval_s: Option<f64>,
-    /// The required availability: `total`, or a number from 0 to 1.
+    /// The fraction of operations that must succeed: a number from 0 to 1, or `total` for all operations.
     pub availability: Option<String>,
     /// The workload-specific options, by name.
     #[serde(default)]
@@ -63,8 +64,8 @@ pub struct RunRecord {
 }
 
 impl RunRecord {
-    /// Creates the record of a run that starts now. Parameters that are not part of the settings (the program, the
-    /// latency distribution and the faults) are left empty.
+    /// Creates the record of a run that starts now. The fields that `settings` does not cover, such as the program, the
+    /// latency distribution and the faults, are left empty.
     pub fn new(workload: &str, settings: &Settings, seed: Seed) -> RunRecord {
         let options = settings.options.iter();
         RunRecord {
@@ -95,8 +96,8 @@ impl RunRecord {
         (!self.eddy.is_empty()).then_some(self.seed)
     }
 
-    /// Returns the settings needed to check the run's history. If the workload rejects a stored option value, perhaps
-    /// written by another version of Eddy, the option keeps its default.
+    /// Returns the settings that are needed to check the run's history. The workload may reject a stored option value,
+    /// for example if another version of Eddy wrote it. That option then keeps its default.
     pub fn settings(&self, workload: &dyn Workload) -> Settings {
         let mut settings = Settings {
             rate: self.rate,
@@ -127,8 +128,9 @@ impl RunRecord {
         (!faults.is_empty()).then(|| faults + &interval)
     }
 
-    /// Returns the run's options as name-value pairs, with the common options before the workload-specific options. If
-    /// two runs have the same program and options, any difference between them is due to randomness.
+    /// Returns all options of the run as name-value pairs. The options that every workload has come first, followed by
+    /// the workload-specific options. If two runs have the same program and options, any difference between them is due
+    /// to randomness.
     pub fn options(&self) -> Vec<(String, String)> {
         let faults = self.describe_faults().unwrap_or("none".to_owned());
         let distribution = self.latency_dist.as_deref().unwrap_or("constant");
@@ -162,7 +164,7 @@ fn duration_from_secs(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }
 
-/// Formats the number of nodes and their names, abbreviating a long list.
+/// Formats the number of nodes, followed by their names. A long list of names is abbreviated.
 fn describe_nodes(names: &[String]) -> String {
     match names {
         [] => "–".to_owned(),

@@ -13,7 +13,7 @@ use crate::edn::InOrder;
 use crate::metrics::Metrics;
 use crate::runner::Warning;
 
-/// The names and values of the reported latency quantiles.
+/// The latency quantiles to report, as `(JSON key, quantile)` pairs.
 const QUANTILES: [(&str, f64); 5] = [
     ("min", 0.0),
     ("median", 0.5),
@@ -23,20 +23,31 @@ const QUANTILES: [(&str, f64); 5] = [
 ];
 
 impl RunSummary<'_> {
-    /// Returns the content of `results.json`, which is Maelstrom's results map plus these keys:
+    /// Returns the content of `results.json`. It has the same keys as Maelstrom's results, plus the following:
     ///
     /// | key | content |
     /// |---|---|
     /// | `verdict` | `valid`, `invalid` or `unknown` |
     /// | `interrupted` | whether the user ended the run early |
-    /// | `explanation` | `text`, and `findings` with `anomaly`, `text` and `operations` (indices in the history); `null` if there is nothing to explain |
-    /// | `story` | the diagnosis, or `null` if there is no anomaly. It has `anomaly`, `headline`, `cause` (the kind of cause, or `null`), `replay` (the outcome of the replays, or `null`) and `events`. Each event has `time-ms`, `place`, `text`, and one of `operation` (history index), `message` (ID in `messages.jsonl`) or `fault` (history index) |
-    /// | `node-logs` | the last log lines before the failure from the nodes involved, each with `time-ms`, `node` and `text` |
+    /// | `explanation` | the reason for the verdict, or `null` if there is nothing to explain |
+    /// | `story` | the diagnosis (how the anomaly came about), or `null` if there is no anomaly |
+    /// | `node-logs` | the last log lines before the failure, from the affected nodes only |
     /// | `seed`, `options`, `command` | the parameters of the run, or `null` if they are unknown |
-    /// | `figures` | the metrics, under the same names as in the JSON output of test suites |
-    /// | `latencies` | latencies of successful operations, in ms: `all`, and `by-f` for each operation type |
-    /// | `warnings` | the warnings, each with `kind`, `node`, `count` and `first` |
+    /// | `figures` | the metrics, with the same names that a test suite's JSON output uses |
+    /// | `latencies` | latency quantiles of successful operations in ms, overall (`all`) and per function (`by-f`) |
+    /// | `warnings` | the run's warnings, followed by the checker's remarks |
     /// | `page` | the path of the run's HTML report |
+    ///
+    /// The nested objects have these keys:
+    ///
+    /// - `explanation` has `text` and `findings`. Each finding has `anomaly`, `text` and `operations` (a list of
+    ///   history indices).
+    /// - `story` has `anomaly`, `headline`, `cause`, `replay` and `events`. `cause` is the kind of cause, and `replay`
+    ///   is the outcome of replaying the run to confirm the cause. Either can be `null`.
+    /// - Each event in `story` has `time-ms`, `place` and `text`. It also has one of three references: `operation` (a
+    ///   history index), `fault` (a history index) or `message` (an ID in `messages.jsonl`).
+    /// - Each line in `node-logs` has `time-ms`, `node` and `text`.
+    /// - Each warning has `kind`, `node`, `count` and `first` (a description of the first occurrence).
     pub fn results_json(
         &self,
         results: &Results,
@@ -100,9 +111,9 @@ impl RunSummary<'_> {
 }
 
 impl RunDirectory {
-    /// Writes the results files for a run that was not checked. The verdict is unknown, and `reason` is stored as the
-    /// explanation. `is_interrupted` is stored too, because it affects a later check of the history. Returns the
-    /// content of `results.json`.
+    /// Writes `results.edn` and `results.json` for a run that was not checked, and returns the content of
+    /// `results.json`. The files give the verdict `unknown`, with `reason` as the explanation. They also record
+    /// `is_interrupted`, which the checker needs if the history is checked later.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! Writes files line by line in the background during a run.
+//! Writes a run's output files line by line, on a background thread.
 
 use std::fs::File;
 use std::io::Write;
@@ -17,21 +17,21 @@ const ITEMS_PER_WRITE: usize = 256;
 
 /// Writes items to a file on a background thread, one line per item.
 ///
-/// [`push`](Self::push) does not wait for the disk, format the item, or wake the thread. If a write fails, for example
-/// on a full disk, the remaining items are discarded but the run continues. [`finish`](Self::finish) returns the first
-/// error.
+/// [`push`](Self::push) only queues an item. It does not format the item, wake the thread or wait for the disk. If a
+/// write fails, for example because the disk is full, the remaining items are discarded and the run continues.
+/// [`finish`](Self::finish) then returns the error.
 #[derive(Debug)]
 pub struct LineStream<T> {
     path: PathBuf,
     items: Sender<T>,
-    /// Dropping this sender signals the thread to write the remaining items and exit.
+    /// Nothing is sent on this channel. Dropping the sender tells the thread to write the remaining items and exit.
     keep_open: Option<Sender<()>>,
     thread: Option<JoinHandle<std::io::Result<()>>>,
 }
 
 impl<T: Send + 'static> LineStream<T> {
-    /// Creates the file, and starts the writer thread. The `format_line` callback formats an item by appending it to a
-    /// string, without a line break.
+    /// Creates the file, and starts the writer thread. `format_line` must append an item's text to the given string,
+    /// without a line break.
     ///
     /// # Errors
     ///
@@ -58,7 +58,7 @@ impl<T: Send + 'static> LineStream<T> {
         let _ = self.items.send(item);
     }
 
-    /// Writes these items, and closes the file.
+    /// Writes `items`, and closes the file.
     ///
     /// # Errors
     ///
@@ -75,7 +75,7 @@ impl<T: Send + 'static> LineStream<T> {
     ///
     /// # Errors
     ///
-    /// Returns an error that names the file if an item could not be written.
+    /// Returns an error if an item could not be written. The error includes the file's path.
     pub fn finish(mut self) -> Result<()> {
         self.close()
             .with_context(|| format!("{}", self.path.display()))
@@ -94,7 +94,7 @@ impl<T> LineStream<T> {
 
 impl<T> Drop for LineStream<T> {
     fn drop(&mut self) {
-        // Write the remaining items if `finish` was not called, without reporting errors.
+        // If `finish` was not called, write the remaining items now. Errors cannot be reported here.
         let _ = self.close();
     }
 }

@@ -1,3 +1,6 @@
+//! Tests of the *store*, which keeps the output files of each run in a separate directory. One of these files is the
+//! run's *record*, which holds its settings and its seed.
+
 use std::path::Path;
 use std::time::Duration;
 
@@ -75,10 +78,15 @@ fn stream_finish_returns_disk_full_error() {
 #[test]
 fn state_reflects_lock_and_stored_files() {
     let (_temp_dir, mut run) = temp_run_directory();
-    assert_eq!(run.state(), RunState::Died, "nothing began");
+    assert_eq!(
+        run.state(),
+        RunState::Died,
+        "a run that never began counts as dead"
+    );
     run.begin(&echo_record()).unwrap();
     let second_handle = RunDirectory::open(run.path());
     assert_eq!(second_handle.state(), RunState::Running);
+    // Dropping the first handle releases the lock that marks the run as running.
     drop(run);
     assert_eq!(second_handle.state(), RunState::Died);
     assert_eq!(
@@ -125,16 +133,22 @@ fn history_is_truncated_unless_run_completed() {
     let (_temp_dir, mut run) = temp_run_directory();
     assert!(
         !run.is_history_truncated(),
-        "a Maelstrom history is complete"
+        "without a record, the run counts as a Maelstrom run, whose history is complete"
     );
     run.begin(&echo_record()).unwrap();
     assert!(run.is_history_truncated(), "the run is still in progress");
     let path = run.path().to_owned();
     drop(run);
     let run = RunDirectory::open(&path);
-    assert!(run.is_history_truncated(), "killed in the middle");
+    assert!(
+        run.is_history_truncated(),
+        "the run died before it wrote its whole history"
+    );
     run.write_history(&history(ECHO_HISTORY));
-    assert!(!run.is_history_truncated(), "killed during the analysis");
+    assert!(
+        !run.is_history_truncated(),
+        "the run died after it wrote its whole history"
+    );
     for is_interrupted in [true, false] {
         run.write_unchecked(&echo_record(), is_interrupted, "nobody waited")
             .unwrap();
@@ -181,7 +195,8 @@ fn settings_round_trip_through_record() {
     let mut record = RunRecord::new("kafka", &settings, Seed(7));
     let restored_settings = record.settings(&Kafka);
     assert_eq!(format!("{restored_settings:?}"), format!("{settings:?}"));
-    // An option value that this version rejects, perhaps written by another version, falls back to its default.
+    // Another version of Eddy may have written a value that this version rejects. The option then falls back to its
+    // default.
     record.options.insert("key-count".into(), "many".into());
     assert_eq!(record.settings(&Kafka).options.text("key-count"), "10");
 }
@@ -233,7 +248,8 @@ fn results_json_includes_run_details() {
     assert_eq!(json["page"], "store/index.html");
 }
 
-/// The start of a Maelstrom log. It includes two of the many option entries that cannot be parsed.
+/// The start of a Maelstrom log. A real log lists many options whose values cannot be parsed, and this excerpt includes
+/// two such options.
 const MAELSTROM_LOG_START: &str = r#"2024-01-06 15:07:51,693{GMT}	INFO	[jepsen test runner] jepsen.core: Command line:
 lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition -- --slow
 2024-01-06 15:07:51,735{GMT}	INFO	[jepsen test runner] jepsen.core: Running test:
@@ -327,6 +343,7 @@ fn history_is_truncated_if_disk_was_full() {
     let (_temp_dir, mut run) = temp_run_directory();
     run.begin(&echo_record()).unwrap();
     run.write_history(&history(ECHO_HISTORY));
+    // Simulate a full disk, which leaves these files empty.
     for name in ["history.txt", "results.edn", "results.json"] {
         fs::write(run.file(name), "").unwrap();
     }

@@ -1,8 +1,8 @@
-//! Extracts a Maelstrom run's options, warnings and failure reason from its log.
+//! Reads the log of a Maelstrom run, and extracts the run's options, its warnings and the reason for any failure.
 //!
-//! Maelstrom stores the options in a binary file, but also prints them at the start of `jepsen.log`. There, the line
-//! `Running test:` is followed by a map in which each entry starts on a new line. Only entries with simple values can
-//! be parsed.
+//! Maelstrom stores the options in a binary file, but also prints them at the start of `jepsen.log`. In the log, the
+//! line `Running test:` is followed by a map of the options. Each entry of the map starts on a new line. This module
+//! skips entries whose values are not valid EDN.
 
 mod failure;
 
@@ -21,20 +21,21 @@ use crate::text::{counted, cut_off};
 pub use failure::MaelstromFailure;
 pub(super) use failure::exceptions;
 
-/// The subdirectory of Eddy's store in which Maelstrom saves its runs when Eddy launches Maelstrom. It has the same
-/// layout as the store itself.
+/// When Eddy launches Maelstrom, Maelstrom saves its runs here. The path is relative to Eddy's *store*, the directory
+/// that holds Eddy's own runs. Both directories have the same layout.
 pub const MAELSTROM_STORE: &str = "upstream/store";
 
-/// The number of bytes to search at either end of a log. The options are at the start, and a failure is at the end. The
-/// rest of the log consists of operations.
+/// The number of bytes to search at each end of a log. The options are at the start, and any failure is at the end. The
+/// middle of the log only lists operations.
 const EXCERPT_BYTES: u64 = 256 * 1024;
 
-/// A Maelstrom run counts as in progress if its log was modified within this time. Unlike Eddy, Maelstrom holds no file
-/// lock that would show this. The time is long because even a healthy run logs nothing during the 10 s before the final
-/// reads, or during the analysis.
+/// A Maelstrom run counts as in progress until its log has been idle for this long. (Eddy holds a file lock while a run
+/// is in progress, but Maelstrom does not.) The limit is generous because even a healthy run has silent periods: the
+/// 10 s before the final reads, and the analysis.
 const MAX_LOG_IDLE_TIME: Duration = Duration::from_secs(60);
 
-/// The maximum number of characters that a warning quotes from an error. The error contains an entire protocol message.
+/// A warning quotes at most this many characters of an error. Errors can be long, because they include the whole
+/// offending message.
 const MAX_ERROR_CHARS: usize = 160;
 
 /// The names of the workload-specific options.
@@ -45,7 +46,7 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
     "max-writes-per-key",
 ];
 
-/// Reconstructs a run's parameters from its log. Returns `None` if the file does not start like a Maelstrom log.
+/// Reconstructs a run's parameters from its log. Returns `None` if the file cannot be read or is not a Maelstrom log.
 pub(super) fn record(log: &Path) -> Option<RunRecord> {
     let text = read_excerpt(log, SeekFrom::Start(0))?;
     let (_, test_options) = text.split_once("Running test:\n")?;
@@ -104,8 +105,7 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
 }
 
 impl RunDirectory {
-    /// Returns the reason why Maelstrom aborted this run or could not check it. Returns `None` if neither happened, or
-    /// if this is an Eddy run.
+    /// If Maelstrom aborted this run or could not check it, returns the reason. Always returns `None` for an Eddy run.
     pub fn maelstrom_failure(&self) -> Option<MaelstromFailure> {
         if !self.is_maelstrom_run() {
             return None;
@@ -122,8 +122,8 @@ impl RunDirectory {
     }
 }
 
-/// Returns a warning for each node whose output Maelstrom ignored. Maelstrom stops reading a node's stdout after the
-/// first invalid line.
+/// Returns a warning for each node that printed an invalid line. Maelstrom stops reading a node's stdout after such a
+/// line, and so ignores all of the node's later messages.
 pub(super) fn warnings(log: &Path) -> Vec<Warning> {
     let lines = File::open(log)
         .into_iter()
@@ -135,7 +135,8 @@ fn ignored_node_warnings(lines: impl Iterator<Item = String>) -> Vec<Warning> {
     let mut warnings: Vec<Warning> = Vec::new();
     let mut previous_line = String::new();
     for line in lines {
-        // Maelstrom logs `[n1 stdout] maelstrom.process: Error!`, and the exception on the next line.
+        // Maelstrom logs an error on two lines. The first line is like `[n1 stdout] maelstrom.process: Error!`, and the
+        // second line holds the exception.
         let thread = previous_line
             .split_once(" stdout]")
             .filter(|(_, rest)| rest.contains("Error!"));
@@ -170,12 +171,12 @@ fn ignored_node_warnings(lines: impl Iterator<Item = String>) -> Vec<Warning> {
 /// Returns whether Maelstrom has recently written to this log.
 pub(super) fn is_being_written(log: &Path) -> bool {
     let modified = log.metadata().and_then(|log| log.modified());
-    // Treat a modification time in the future as recent. Such a time comes from another machine's clock.
+    // A modification time in the future comes from another machine's clock. Treat it as recent.
     modified.is_ok_and(|at| at.elapsed().unwrap_or_default() < MAX_LOG_IDLE_TIME)
 }
 
-/// Reads up to `EXCERPT_BYTES` of a log, starting at `from`. If the log is too short to seek there, reads from the
-/// beginning.
+/// Reads up to `EXCERPT_BYTES` of a log, starting at the position `start`. If the log is too short to have that
+/// position, reads from the beginning.
 fn read_excerpt(log: &Path, from: SeekFrom) -> Option<String> {
     let mut file = File::open(log).ok()?;
     if file.seek(from).is_err() {
@@ -186,7 +187,7 @@ fn read_excerpt(log: &Path, from: SeekFrom) -> Option<String> {
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// The parsable entries of the options map in the log, by name.
+/// The options that could be parsed from the log, by name.
 struct Options(BTreeMap<String, Value>);
 
 impl Options {
@@ -196,7 +197,7 @@ impl Options {
         let text = lines.join("\n");
         let text = text.strip_prefix('{').unwrap_or(&text);
         let text = text.strip_suffix('}').unwrap_or(text);
-        // Entries start in the second column, and their continuation lines are indented further.
+        // Each entry is indented by one space. If an entry spans several lines, the later lines are indented further.
         let entries = text.split("\n :").filter_map(|entry| {
             let entry = entry.trim_start_matches([' ', ':']);
             let (name, value) = entry.split_once([' ', '\n'])?;
@@ -209,7 +210,8 @@ impl Options {
         self.0.get(name)?.as_number()
     }
 
-    /// Returns an entry's value as text. For a tagged object, such as a timestamp, returns the object's last element.
+    /// Returns an option's value as text. Clojure prints a Java object, such as a timestamp, as a tagged vector that
+    /// ends with the object's text. In that case, only the text is returned.
     fn text(&self, name: &str) -> Option<String> {
         match self.0.get(name)? {
             Value::Nil => None,
@@ -237,7 +239,7 @@ fn parse_faults(arguments: &[String]) -> Vec<String> {
     names.map(str::to_owned).collect()
 }
 
-/// Returns the command that reproduces the run.
+/// Extracts the command line from the text of a log, in a form that the user can run again.
 fn parse_command(text: &str) -> Option<String> {
     let (_, command) = text.split_once("Command line:\n")?;
     let command = command.lines().next()?.trim();

@@ -1,4 +1,5 @@
-//! Table-driven clients for workloads in which each operation is a single request.
+//! Clients for workloads in which each operation is a single request. Such a workload can describe its operations in a
+//! table instead of implementing its own client.
 
 use rand::RngExt;
 use serde_json::{Value as Json, json};
@@ -11,17 +12,20 @@ use crate::seed::ChaCha8Rng;
 /// A function that extracts the result of an operation from the reply.
 type ResultParser = fn(&mut Fields<'_>) -> Result<Value, Malformed>;
 
-/// An operation that consists of one request. The request's `type` is the operation's name, `f`.
+/// An operation that consists of one request.
 pub(super) struct Call {
+    /// The operation's name, such as `read`. It is also the request's `type`.
     f: &'static str,
-    /// The request field that carries the operation's value.
+    /// The request field that carries the operation's value, or `None` if the request carries no value.
     field: Option<&'static str>,
-    /// Extracts the result from the reply. If this is `None`, the completion repeats the value of the invocation.
+    /// Extracts the result from the reply. If this is `None`, the operation completes with the value that it was
+    /// invoked with.
     parse_result: Option<ResultParser>,
 }
 
 impl Call {
-    /// Describes a request that carries the operation's value in `field`, and whose reply is only an acknowledgement.
+    /// Describes a write. The request carries the operation's value in `field`, and the reply is only an
+    /// acknowledgement.
     pub const fn write(f: &'static str, field: &'static str) -> Call {
         let (field, parse_result) = (Some(field), None);
         Call {
@@ -31,7 +35,7 @@ impl Call {
         }
     }
 
-    /// Describes a request that has no fields, and whose reply carries the result.
+    /// Describes a read. The request has no fields, and the reply carries the result.
     pub const fn read(f: &'static str, parse_result: ResultParser) -> Call {
         let (field, parse_result) = (None, Some(parse_result));
         Call {
@@ -41,7 +45,8 @@ impl Call {
         }
     }
 
-    /// Describes a request that carries the operation's value in `field`, and whose reply carries the result.
+    /// Describes an operation that both sends and receives data. The request carries the operation's value in `field`,
+    /// and the reply carries the result.
     pub const fn exchange(
         f: &'static str,
         field: &'static str,
@@ -56,8 +61,10 @@ impl Call {
     }
 }
 
-/// A client for operations whose value is a map. Each map entry except `node` becomes a field of the request. The
-/// wrapped function parses the result fields of the reply, and the client adds those fields to the map.
+/// A client for operations whose value is a map. Each map entry except `node` becomes a field of the request.
+///
+/// `P` is a function that takes the operation's name and the reply, and extracts the result fields. The client adds
+/// those fields to the operation's value.
 pub(super) struct MapClient<P>(pub P);
 
 /// The result fields to add to an operation's value, or an error if the reply is malformed.
@@ -89,7 +96,7 @@ impl<P: Fn(&str, &mut Fields<'_>) -> ResultFields> Client for MapClient<P> {
     }
 }
 
-/// The table of a workload's operations, which also serves as its client.
+/// The table of a workload's operations. The table also serves as the workload's client.
 pub(super) struct CallTable(pub &'static [Call]);
 
 impl CallTable {
@@ -128,8 +135,8 @@ impl Client for CallTable {
     }
 }
 
-/// Returns a main phase that runs the operations from `stream` on any free thread, and a final phase in which every
-/// thread reads once.
+/// Returns two phases. In the main phase, any free thread runs the next operation from `stream`. In the final phase,
+/// every thread reads once.
 pub(super) fn phases_with_final_reads(
     settings: &Settings,
     stream: impl Stream + 'static,
@@ -139,8 +146,9 @@ pub(super) fn phases_with_final_reads(
         .then(FinalPhase::once_per_thread(read))
 }
 
-/// Returns the phases of a set workload. The main phase is an even mix of reads and `write_function` operations, which
-/// add the elements 0, 1, 2, and so on. In the final phase, every thread reads the set once.
+/// Returns the phases of a workload that tests a set. The main phase is an even mix of reads and writes. The writes use
+/// the operation name `write_function`, and add the elements 0, 1, 2, and so on. In the final phase, every thread reads
+/// the set once.
 pub(super) fn set_phases(settings: &Settings, write_function: &'static str) -> Phases {
     let mut values = 0_u64..;
     let stream = move |rng: &mut ChaCha8Rng| {
@@ -153,8 +161,9 @@ pub(super) fn set_phases(settings: &Settings, write_function: &'static str) -> P
     phases_with_final_reads(settings, stream)
 }
 
-/// Converts a read or write of the adversary (a nemesis that also sends requests) into a set read or a `write_function`
-/// operation. The key is ignored, because a set has no keys.
+/// Converts `access` into an operation on a set. An access is a read or write that comes from the *adversary*, a
+/// nemesis that also sends requests. A write gets the operation name `write_function`. The key in `access` is ignored,
+/// because a set has no keys.
 pub(super) fn set_probe(access: Access, write_function: &'static str) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),

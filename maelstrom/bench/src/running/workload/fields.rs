@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 use crate::edn::{Value, is_json_integer};
 use crate::names::similar;
 
-/// A reply that does not match the protocol's schema.
+/// The error for a reply that does not match the protocol's schema. The string describes the problem.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed(pub String);
 
@@ -17,8 +17,8 @@ impl fmt::Display for Malformed {
     }
 }
 
-/// A reader for the fields of a reply. The client takes each field that it expects, and any field that is left over is
-/// an error. This way, a node's author finds out if the node replies with the wrong fields.
+/// Reads the fields of a reply. The caller *takes* each field that it expects, and then calls `end`, which reports any
+/// remaining field as an error. This strictness tells a node's author when the node replies with the wrong fields.
 pub struct Fields<'a> {
     body: &'a Map<String, Json>,
     taken_fields: Vec<&'static str>,
@@ -95,7 +95,8 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Takes the field `name`, which must be a list. `null` is accepted as an empty list, and is returned as `nil`.
+    /// Takes the field `name`, which must be a list. JSON's `null` is also accepted, because it can stand for an empty
+    /// list. It is returned as EDN's `nil`.
     pub fn take_list(&mut self, name: &'static str) -> Result<Value, Malformed> {
         match self.take_any(name)? {
             value @ (Value::Vector(_) | Value::Nil) => Ok(value),
@@ -111,7 +112,7 @@ impl<'a> Fields<'a> {
             .ok_or_else(|| Malformed(format!("{name} must be an object, not {value}")))
     }
 
-    /// Returns the whole reply as a map with keyword keys.
+    /// Returns the whole reply as an EDN map whose keys are keywords.
     pub(super) fn to_keyword_map(&self) -> Value {
         let fields = self.body.iter();
         Value::Map(

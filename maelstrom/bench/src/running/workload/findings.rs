@@ -1,4 +1,5 @@
-//! Reporting helpers shared by the jobs, leader-election and orders checkers.
+//! Helper functions and types for reporting anomalies. The checkers of three workloads share them: `jobs`,
+//! `leader-election` and `orders`.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +9,11 @@ use crate::check::{Contradiction, Figure, Finding, Verdict};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The manual page that describes every anomaly. The file is a symlink to `docs/anomalies.md`, so that it is included
-/// in this package.
+/// The Markdown page that describes every anomaly. The page itself is `docs/anomalies.md`, which is outside this
+/// package. A symlink makes it part of the package.
 const ANOMALY_REFERENCE: &str = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/anomalies.md"));
 
-/// Provides the descriptions of one workload's anomalies, which it reads from `ANOMALY_REFERENCE`.
+/// Looks up the descriptions of one workload's anomalies in `ANOMALY_REFERENCE`.
 pub(super) struct AnomalyCatalog {
     workload: &'static str,
 }
@@ -30,8 +31,8 @@ impl AnomalyCatalog {
         findings.add(anomaly, &description, examples);
     }
 
-    /// Returns the first paragraph of an anomaly's section as a single line. The first letter is lowercased, because
-    /// the text is printed after a colon.
+    /// Returns the first paragraph of the anomaly's section in `ANOMALY_REFERENCE`, joined into one line. The first
+    /// letter is lowercased, because reports print the description after a colon.
     fn description(&self, anomaly: &str) -> Option<String> {
         let (_, rest) = ANOMALY_REFERENCE.split_once(&format!(" [{}]\n", self.workload))?;
         let workload_section = rest.split("\n# ").next()?;
@@ -40,7 +41,8 @@ impl AnomalyCatalog {
         Some(first_letter.to_lowercase() + &rest.replace('\n', " "))
     }
 
-    /// Adds each anomaly in `anomalies` to `findings`, in that order, together with its examples.
+    /// Calls `report` for each name in `anomalies`, in order. `examples` maps each name to the examples of that
+    /// anomaly.
     pub fn report_all<'a>(
         &self,
         findings: &mut Findings,
@@ -57,7 +59,9 @@ impl AnomalyCatalog {
     }
 }
 
-/// Returns the last attempt of each request, if that attempt did not succeed. The result is sorted by node.
+/// Finds the requests whose last attempt did not succeed, and returns the invocations of those attempts, sorted by
+/// node. Each item of `attempts` is an invocation and its completion, if any. Two attempts belong to the same request
+/// if they have the same function and value.
 pub(super) fn unanswered_requests<'a>(
     attempts: impl Iterator<Item = (&'a Operation, Option<&'a Operation>)>,
 ) -> impl Iterator<Item = &'a Operation> {
@@ -77,13 +81,14 @@ pub(super) fn unanswered_requests<'a>(
     unanswered.into_values()
 }
 
-/// Returns an example that cites one operation. Appends the operation's position in the history to `text`.
+/// Returns an example of an anomaly that involves one operation. The example consists of `text` and a reference such as
+/// `(operation 17 at 3.214 s)`.
 pub(super) fn example_at(operation: &Operation, text: &str) -> Example {
     let text = format!("{text} ({})", cite_without_process(operation));
     Example::new(text, [operation.index])
 }
 
-/// Returns a metric whose value may be missing.
+/// Creates a `Figure`, which is a named metric. `value` is `None` if the metric could not be measured.
 pub(super) fn optional_metric(name: &str, value: Option<f64>) -> Figure {
     let name = name.to_owned();
     Figure { name, value }
@@ -99,13 +104,14 @@ pub(super) fn integer_field(value: &Value, name: &str) -> i64 {
     value.get(name).and_then(Value::as_int).unwrap_or_default()
 }
 
-/// The result of the jobs, leader-election or orders checker.
+/// The result of checking a run of the `jobs`, `leader-election` or `orders` workload.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Report {
     pub findings: Vec<Finding>,
+    /// The groups of operations that contradict each other.
     pub contradictions: Vec<Contradiction>,
-    /// The reason why the run tested nothing, or `None` if it tested something. A run that tested nothing is invalid if
-    /// it has findings, and otherwise has an unknown verdict.
+    /// Why the run was not a meaningful test, for example because no node replied. This is `None` for a normal run. If
+    /// there is such a reason, a run without findings gets the verdict unknown instead of valid.
     pub untested_reason: Option<String>,
     pub metrics: Vec<Figure>,
     pub charts: Vec<Chart>,
@@ -152,8 +158,10 @@ impl Report {
     }
 }
 
-/// Implements `Analysis` for a struct with a `report` field. `requires_complete_run` names an anomaly that is
-/// inconclusive if the run was interrupted.
+/// Implements `Analysis` for a struct that has a `Report` in its field `report`.
+///
+/// The argument `requires_complete_run` is the name of an anomaly that is conclusive only if the run finished. An
+/// interrupted run can show this anomaly even if the nodes are correct, so `proves_anomaly` ignores it.
 macro_rules! impl_analysis_from_report {
     ($analysis:ty, requires_complete_run: $anomaly:literal) => {
         impl $crate::check::Analysis for $analysis {

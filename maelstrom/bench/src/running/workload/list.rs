@@ -62,7 +62,7 @@ impl Workloads {
     ///
     /// # Errors
     ///
-    /// Returns an error that lists the available workloads if none has this name.
+    /// Returns an error if no workload has this name. The error lists the available workloads.
     pub fn find(&self, name: &str) -> Result<AnyWorkload, String> {
         let workload = self.iter().find(|workload| workload.name() == name);
         workload.cloned().ok_or_else(|| {

@@ -1,8 +1,10 @@
 //! Workloads: the requests that clients send to a cluster, and the guarantees that the replies must meet.
 //!
-//! A [`Workload`] defines one kind of test. It has a name, a protocol and options. It generates client operations,
-//! translates each operation into requests, and checks the finished history. [`built_in`] lists the built-in workloads.
-//! A program can register its own workloads with `Workbench` in the `eddy` crate.
+//! A [`Workload`] defines one kind of test. It generates client operations, translates each operation into requests,
+//! and checks the finished history. It also has a name, a description of its protocol, and its own options.
+//!
+//! [`built_in`] lists the built-in workloads. A program can register additional workloads by using the `Workbench` type
+//! of the `eddy` crate.
 //!
 //! Each workload has its own directory. Start with [`echo`](Echo), which is the smallest.
 
@@ -61,8 +63,8 @@ pub type AnyWorkload = Arc<dyn Workload>;
 
 /// The definition of one kind of test.
 ///
-/// A workload is stateless. The state of a run lives in the generators of its [`Phases`] and in its clients, so one
-/// workload value can serve any number of concurrent runs.
+/// A workload is stateless. The state of a run lives in the workload's clients and in its operation generators (see
+/// [`Phases`]). One workload value can therefore serve any number of concurrent runs.
 pub trait Workload: Send + Sync {
     /// Returns the name used on the command line and in paths, such as `lin-kv`.
     fn name(&self) -> &str;
@@ -70,8 +72,8 @@ pub trait Workload: Send + Sync {
     /// Returns a one-line description of the operations and the required guarantee.
     fn summary(&self) -> &str;
 
-    /// Returns the protocol's Markdown page: example messages, the checker's requirements, the official challenges, and
-    /// hints. `eddy workloads NAME` prints it.
+    /// Returns the Markdown page that documents the protocol. The page has example messages, the checker's
+    /// requirements, Fly.io's challenges for the workload, and hints. `eddy workloads NAME` prints the page.
     fn protocol(&self) -> &str;
 
     /// Returns machine-readable descriptions of the protocol's requests. The user interface builds its input forms from
@@ -103,13 +105,13 @@ pub trait Workload: Send + Sync {
         Ok(())
     }
 
-    /// Returns the default number of client threads for a cluster with this many nodes.
+    /// Returns the default number of client threads. `nodes` is the number of nodes in the cluster.
     fn default_concurrency(&self, nodes: usize) -> usize {
         nodes
     }
 
-    /// Returns the cluster size, rate and duration for swarm testing, which searches for bugs in many short, randomly
-    /// configured runs.
+    /// Returns the cluster size, request rate and run length to use in *swarm testing*, a search for bugs in many
+    /// short, randomly configured runs.
     fn scale(&self) -> Scale {
         Scale::SMALL
     }
@@ -119,40 +121,44 @@ pub trait Workload: Send + Sync {
         Vec::new()
     }
 
-    /// Converts a request for `node` into the equivalent operation, or returns `None` if there is no such operation.
-    /// This allows a manually sent request to be recorded in the history and checked.
+    /// Returns the operation that is equivalent to sending `request` to `node`, or `None` if there is no such
+    /// operation. When a user sends a request by hand, the harness uses this method to record the request in the
+    /// history, so that it gets checked.
     fn operation(&self, _node: &str, _request: &Json) -> Option<Invocation> {
         None
     }
 
-    /// Returns the operations that implement one write or read of the [adversary](crate::nemesis::Adversary) on `node`.
-    /// The adversary is a nemesis that sends its own requests in addition to injecting faults. A single client performs
-    /// the operations in order, and stops at the first one that does not succeed. The adversary never writes the same
-    /// value twice, and its keys and values are disjoint from those of the regular traffic.
+    /// Translates one read or write of the [adversary](crate::nemesis::Adversary) into this workload's operations on
+    /// `node`. The adversary is a nemesis that sends its own requests in addition to injecting faults.
     ///
-    /// The default implementation returns no operations, in which case the adversary attacks only the workload's own
-    /// traffic.
+    /// A single client performs the returned operations in order, and stops at the first operation that does not
+    /// succeed. The adversary never writes the same value twice, and it never uses the same keys or values as the
+    /// workload's own traffic.
+    ///
+    /// The default implementation returns no operations. The adversary then sends no requests, and attacks only the
+    /// workload's own traffic.
     fn probe(&self, _access: Access, _node: &str, _settings: &Settings) -> Vec<Invocation> {
         Vec::new()
     }
 
-    /// Returns whether a successful write from [`Workload::probe`] proves that the cluster made progress. The adversary
-    /// injects its faults right after such a write.
+    /// Returns whether `completion`, a successful write from [`Workload::probe`], proves that the cluster made
+    /// progress. If so, the adversary injects its faults right after the write.
     fn shows_progress(&self, _completion: &Operation) -> bool {
         true
     }
 
-    /// Returns the rate of the workload's own traffic, which the user can change during a run. The unit is operations
-    /// per second, unless the workload has its own measure of load.
+    /// Returns the rate of the workload's own traffic. The user can change this rate during a run. The default unit is
+    /// operations per second, but a workload can use another unit, such as a fraction of the cluster's capacity.
     fn traffic(&self, settings: &Settings) -> f64 {
         settings.rate
     }
 
-    /// Returns the generators of a run. The settings have passed [`Workload::validate`].
+    /// Returns the operation generators for the phases of a run. [`Workload::validate`] has already accepted
+    /// `settings`.
     fn phases(&self, settings: &Settings) -> Phases;
 
-    /// Creates a client for one node. Unless [`Rules::reusable`] is set, a thread gets a new client after every
-    /// operation with an unknown outcome (`info`).
+    /// Creates a client for one node. By default, a client thread gets a new client after every operation with an
+    /// unknown outcome (`info`). If [`Rules::reusable`] is set, the thread keeps its client instead.
     fn client(&self, settings: &Settings) -> Box<dyn Client>;
 
     /// Returns the setup request, if any, that the node must answer before the first operation.
@@ -160,8 +166,8 @@ pub trait Workload: Send + Sync {
         None
     }
 
-    /// Returns whether [`Workload::set_up`] returns the same request for every node. If so, the request is built only
-    /// once, which matters because it can be large in a large cluster.
+    /// Returns whether [`Workload::set_up`] returns the same request for every node. If so, the harness builds the
+    /// request only once. That matters in a large cluster, where the request can be large too.
     fn has_common_set_up(&self) -> bool {
         false
     }
@@ -181,15 +187,15 @@ impl fmt::Debug for dyn Workload {
     }
 }
 
-/// The size of each run in swarm testing. Each run should take at most about a second with nodes written in Go or
-/// Python, because many short runs find more bugs than a few long ones.
+/// The size of each run in swarm testing. Many short runs find more bugs than a few long ones. A run should therefore
+/// take at most about one second of real time, even if the nodes are written in Go or Python.
 #[derive(Clone, Copy, Debug)]
 pub struct Scale {
     /// The maximum number of nodes.
     pub nodes_max: usize,
     /// The number of operations per second.
     pub rate: u32,
-    /// The length of a run, in seconds.
+    /// The length of a run, in seconds of virtual time.
     pub seconds: u32,
     /// Whether solutions usually elect a leader. If they do, the adversary (a nemesis that targets the leader) finds
     /// most of their bugs.
@@ -212,7 +218,7 @@ impl Scale {
     };
 }
 
-/// The generators for the phases of a run.
+/// The operation generators for the phases of a run.
 pub struct Phases {
     /// The generator of the main phase, during which faults are injected. The phase ends at the run's time limit.
     pub main: Box<dyn Generator>,
@@ -221,7 +227,7 @@ pub struct Phases {
 }
 
 impl Phases {
-    /// Creates a main phase without a final phase.
+    /// Creates the phases of a run that has only a main phase.
     pub fn main(generator: impl Generator + 'static) -> Phases {
         Phases {
             main: Box::new(generator),
@@ -247,7 +253,7 @@ pub struct FinalPhase {
 }
 
 impl FinalPhase {
-    /// Creates a phase that performs the operation once on every thread, without a time limit.
+    /// Creates a phase in which every client thread performs `invocation` once. The phase has no time limit.
     pub fn once_per_thread(invocation: Invocation) -> FinalPhase {
         FinalPhase {
             generator: Box::new(OncePerThread::new(invocation)),
@@ -267,23 +273,24 @@ pub struct SetUp {
     pub after_restart: bool,
 }
 
-/// The rules that map the errors of a workload's calls to the outcomes of its operations.
+/// The rules that determine an operation's outcome when a request gets an error reply or times out.
 #[derive(Clone, Debug)]
 pub struct Rules {
-    /// Whether error replies and timeouts are classified as definite or indefinite failures. If `false`, every error is
-    /// instead recorded as an exception, and the outcome of the operation is unknown.
+    /// Whether each error reply or timeout is classified as a definite or an indefinite failure. If `false`, every
+    /// error is instead recorded as an exception, and the outcome of the operation is unknown.
     pub handles_errors: bool,
-    /// The names of the operations that have no side effects. If such an operation gets no reply, it counts as failed.
+    /// The names of the operations that have no side effects, such as `read`. If such an operation gets no reply, it is
+    /// recorded as `fail` instead of `info`.
     pub idempotent: Vec<Cow<'static, str>>,
-    /// Whether a thread keeps its client after an operation with an unknown outcome (`info`).
+    /// Whether a client thread keeps its client after an operation with an unknown outcome (`info`).
     pub reusable: bool,
-    /// How long a client waits for the reply to one call.
+    /// How long a client waits for the reply to one request.
     pub timeout: Duration,
 }
 
 impl Default for Rules {
-    /// Returns rules under which errors are interpreted, no function is idempotent, clients are not reused, and calls
-    /// time out after 5 s.
+    /// Returns the default rules: errors are classified, no operation is idempotent, clients are not reused, and
+    /// requests time out after 5 s.
     fn default() -> Rules {
         Rules {
             handles_errors: true,
@@ -294,7 +301,7 @@ impl Default for Rules {
     }
 }
 
-/// A state machine that performs one operation at a time, as a sequence of calls to a node.
+/// A state machine that performs one operation at a time. Each operation is a sequence of *calls* (requests) to a node.
 pub trait Client {
     /// Begins an operation.
     fn invoke(&mut self, invocation: &Invocation) -> Step;
@@ -315,7 +322,7 @@ pub enum Step {
     Call(Json),
     /// The operation succeeded with this value.
     Ok(Value),
-    /// Abandons the operation with an unknown outcome, and replaces the client. The kafka workload's `crash` operation
-    /// uses this.
+    /// Abandons the operation, leaves its outcome unknown, and replaces the client. The kafka workload uses this step
+    /// for its `crash` operation.
     Crash,
 }

@@ -1,9 +1,11 @@
-//! Machine-readable descriptions of a protocol's requests, which complement its Markdown page.
+//! Machine-readable descriptions of the requests in a workload's protocol. They complement the protocol's Markdown
+//! documentation.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-/// A request that nodes must answer, described in enough detail to build an input form.
+/// The description of a request that nodes must answer. It has enough detail to generate a form in which a user can
+/// enter such a request.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RequestSpec {
@@ -11,15 +13,15 @@ pub struct RequestSpec {
     pub request: Json,
     /// The reply to the example request, without `in_reply_to`.
     pub reply: Json,
-    /// The fields other than `type`, in the order in which a form shows them.
+    /// The request's fields, except for `type`, in the order in which the form shows them.
     #[serde(default)]
     pub fields: Vec<FieldSpec>,
-    /// The sender of the request during a run.
+    /// Who sends this request during a test run.
     #[serde(default)]
     pub from: Source,
 }
 
-/// A field of a request. The example request shows the field's type.
+/// A field of a request. The field's data type is inferred from the example request.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FieldSpec {
@@ -27,7 +29,7 @@ pub struct FieldSpec {
     pub name: String,
     /// A short description of the value.
     pub about: String,
-    /// Whether each request needs a unique value.
+    /// Whether each request needs a new value that no earlier request has used.
     #[serde(default, rename = "new")]
     pub is_new: bool,
 }
@@ -36,10 +38,10 @@ pub struct FieldSpec {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Source {
-    /// A client, as part of an operation.
+    /// A client, which sends the request as part of an operation.
     #[default]
     Client,
-    /// The harness, when it sets up a node.
+    /// The test harness (the test bench), which sends the request to set up a node.
     Bench,
 }
 
@@ -48,7 +50,7 @@ impl RequestSpec {
     ///
     /// # Panics
     ///
-    /// Panics if the text is not such a list. The text is expected to be compiled into the program.
+    /// Panics if the text is not such a list. The text should be a constant in the program, so invalid text is a bug.
     pub fn parse_all(text: &str) -> Vec<RequestSpec> {
         serde_json::from_str(text).unwrap_or_else(|error| panic!("invalid request specs: {error}"))
     }

@@ -1,4 +1,4 @@
-//! The settings of a run: the settings that all workloads share, and the workload-specific options.
+//! The settings of a run. Some apply to all workloads, and the rest are workload-specific options.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,18 +13,18 @@ use crate::limits::Limit;
 /// The settings of a run, as seen by a workload's generators, clients and checker.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The names of the nodes. Client thread *i* talks to node *i* modulo the node count. The list is empty if a
-    /// history is checked without knowing its nodes.
+    /// The names of the nodes. Client thread `i` talks to `nodes[i % nodes.len()]`. The list is empty when a stored
+    /// history is checked and its nodes are unknown.
     pub nodes: Vec<String>,
     /// The total number of operations per second across all clients. If the rate is 0, clients perform no operations.
     pub rate: f64,
     /// The number of client threads.
     pub concurrency: usize,
-    /// The mean latency of the network between servers.
+    /// The mean network latency between nodes.
     pub latency: Duration,
-    /// The length of the main phase.
+    /// The length of the main phase, during which clients generate load.
     pub time_limit: Duration,
-    /// The minimum fraction of operations that must succeed, if any.
+    /// The fraction of operations that must succeed, or `None` if there is no such requirement.
     pub availability: Option<Availability>,
     /// The workload's own options.
     pub options: Options,
@@ -45,14 +45,15 @@ impl Settings {
         }
     }
 
-    /// Returns default settings for checking a history of `workload` when the settings of the original run, including
-    /// its nodes, are unknown.
+    /// Returns the default settings for `workload`, with an empty node list. Use them to check a history if the
+    /// settings of its run are unknown.
     pub fn of_history(workload: &dyn Workload) -> Settings {
         Settings::new(workload, Vec::new())
     }
 
-    /// Checks that every node has a client thread. The error message starts with `reason`, and suggests running
-    /// `suggested_threads` threads per node.
+    /// Returns an error if there are fewer client threads than nodes. The error message starts with `reason`, which
+    /// says why the workload needs a thread for every node. It ends with a recommendation to use `suggested_threads`
+    /// threads per node.
     pub(super) fn require_thread_per_node(
         &self,
         reason: &str,
@@ -69,7 +70,8 @@ impl Settings {
         }
     }
 
-    /// Returns the node that the client `process` talks to, if the nodes and threads are known.
+    /// Returns the node that a client talks to, given the client's process ID. Returns `None` if the nodes are unknown
+    /// or the thread count is 0.
     pub fn node_of(&self, process: u64) -> Option<&str> {
         let thread = process.checked_rem(self.concurrency as u64)? as usize;
         let node = thread.checked_rem(self.nodes.len())?;
@@ -80,7 +82,7 @@ impl Settings {
 /// A command-line option of a workload, such as `--key-count 10`.
 #[derive(Clone, Debug)]
 pub struct OptionSpec {
-    /// The name without leading hyphens: `key-count`.
+    /// The name without leading hyphens, such as `key-count`.
     pub name: Cow<'static, str>,
     /// The placeholder for the value in help texts, such as `N`. Empty for a flag.
     pub value_name: Cow<'static, str>,
@@ -94,7 +96,8 @@ pub struct OptionSpec {
 }
 
 impl OptionSpec {
-    /// Creates an option whose values are validated by `validator`. Its error should describe the expected value.
+    /// Creates an option whose values are checked by `validator`. The validator's error message should describe the
+    /// valid values.
     pub fn new(
         name: impl Into<Cow<'static, str>>,
         value_name: impl Into<Cow<'static, str>>,
@@ -124,7 +127,7 @@ impl OptionSpec {
         })
     }
 
-    /// Rejects integers above `limit`.
+    /// Returns this option with an upper limit, so that it rejects integers above `limit`.
     pub(crate) fn up_to(self, limit: Limit) -> OptionSpec {
         OptionSpec {
             limit: Some(limit),
@@ -164,7 +167,7 @@ impl OptionSpec {
     ///
     /// # Errors
     ///
-    /// Returns an error that describes the valid values if `value` is invalid.
+    /// Returns an error if `value` is invalid. The error message describes the valid values.
     pub fn accept(&self, value: &str) -> Result<(), String> {
         (self.validator)(value)?;
         match (self.limit, value.parse::<u64>()) {

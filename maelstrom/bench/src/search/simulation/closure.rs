@@ -1,11 +1,13 @@
-//! Lets the shrinker, which searches for a smaller version of a failing run, replay a run that a test builds inside a
-//! closure.
+//! Lets the shrinker replay a run that a test builds inside a closure. The *shrinker* searches for a smaller version of
+//! a failing run.
 //!
-//! The shrinker calls a function that takes a [`Reduction`] as its argument and returns the reduced run, which is the
-//! run without the parts that the reduction removes. The closures that tests pass to [`for_seeds`](super::for_seeds)
-//! and [`shrink`](super::shrink()) build their own runs and have no such parameter, and adding one would break every
-//! existing test. This module therefore hands the reduction to their runs through a thread-local. Code that builds the
-//! run itself, such as `eddy test --shrink`, does not use this module.
+//! A [`Reduction`] describes which parts of a run to remove, and the result is the *reduced run*. The shrinker needs a
+//! function that takes a reduction and returns the reduced run. However, tests pass closures to
+//! [`for_seeds`](super::for_seeds) and [`shrink`](super::shrink()), and those closures take no reduction. Adding a
+//! parameter would break every existing test. This module therefore stores the reduction in a thread-local, where the
+//! simulation finds it.
+//!
+//! The command `eddy test --shrink` and similar callers apply reductions directly, so they do not need this module.
 
 use std::cell::RefCell;
 use std::panic::resume_unwind;
@@ -15,16 +17,17 @@ use anyhow::{Context, Result};
 use super::{Reduction, Run, tally};
 use crate::panics::catch_panic_quietly;
 
-/// A call of a closure, one of whose runs is to be reduced.
+/// The state of one call of a test's closure. The closure may start several runs, and `reduction.run` is the index of
+/// the run to reduce.
 #[derive(Default)]
 struct Call {
     reduction: Reduction,
     /// The number of runs that the closure has started.
     runs_started: u64,
-    /// Whether the call is a *probe*. A probe leaves the closure as soon as the reduced run has finished, so the
+    /// Whether the call is a *probe*. A probe aborts the closure as soon as the reduced run has finished, so the
     /// closure's assertions are skipped.
     is_probe: bool,
-    /// The reduced run, once a probe has finished it.
+    /// The finished reduced run. Only a probe sets this field.
     reduced_run: Option<Run>,
 }
 
@@ -32,7 +35,8 @@ thread_local! {
     static CALL: RefCell<Option<Call>> = const { RefCell::new(None) };
 }
 
-/// Calls a closure with `reduction` applied to one of its runs. The closure must not panic.
+/// Calls the closure `scenario`, and applies `reduction` to one of the runs that the closure starts. The closure must
+/// not panic.
 pub(super) fn with_reduction<T>(reduction: Reduction, scenario: impl FnOnce() -> T) -> T {
     CALL.set(Some(Call {
         reduction,
@@ -43,19 +47,20 @@ pub(super) fn with_reduction<T>(reduction: Reduction, scenario: impl FnOnce() ->
     result
 }
 
-/// Calls a closure up to the end of the run that `reduction` applies to, and returns that run.
+/// Calls the closure `scenario` as a probe: aborts it as soon as the reduced run has finished, and returns that run.
 ///
 /// # Errors
 ///
-/// Returns an error if the closure ends before that run, or if the workload cannot run with the reduction.
+/// Returns an error if the closure never starts the reduced run, or if the workload cannot run with the reduction.
 pub(super) fn replay(scenario: &dyn Fn(), reduction: &Reduction) -> Result<Run> {
     CALL.set(Some(Call {
         reduction: reduction.clone(),
         is_probe: true,
         ..Call::default()
     }));
-    // Ignore the panic, which is how `intercept` leaves the closure.
+    // `intercept` aborts the closure by unwinding, so a panic is expected here.
     let _ = catch_panic_quietly(scenario);
+    // Discard the statistics of the probe's runs.
     tally::take_record();
     CALL.take()
         .and_then(|call| call.reduced_run)
@@ -67,8 +72,10 @@ pub(super) fn is_probing() -> bool {
     CALL.with_borrow(|call| call.as_ref().is_some_and(|call| call.is_probe))
 }
 
-/// Calls `simulate` with the reduction for this run, or with `None` if no reduction applies. If this is the reduced run
-/// of a probe, saves the run and unwinds to [`replay`] instead of returning.
+/// Wraps a simulation that is about to start. Passes `simulate` the reduction if this is the run to reduce, and `None`
+/// otherwise.
+///
+/// During a probe, this function does not return the reduced run. Instead, it saves the run and unwinds to [`replay`].
 pub(super) fn intercept(simulate: impl FnOnce(Option<Reduction>) -> Run) -> Run {
     let reduction = CALL.with_borrow_mut(|call| {
         let call = call.as_mut()?;

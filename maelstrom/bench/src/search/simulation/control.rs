@@ -1,5 +1,5 @@
-//! Lets a fault script (an async function that a test supplies) inject network faults directly, without a nemesis
-//! schedule.
+//! Lets a test inject network faults directly, instead of scheduling them through a nemesis. The test does this in an
+//! async function, called a *fault script*.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,8 @@ pub struct NetworkControl {
 }
 
 impl NetworkControl {
-    /// Partitions `left` from `right` in both directions, until the returned guard is dropped.
+    /// Blocks all messages between the nodes in `left` and the nodes in `right`, until the returned guard is dropped.
+    /// Nodes are identified by index.
     pub fn cut(&self, left: &[usize], right: &[usize]) -> Cut {
         let links = left
             .iter()
@@ -22,7 +23,7 @@ impl NetworkControl {
         self.cut_links(links)
     }
 
-    /// Drops messages from `senders` to `receivers`, until the returned guard is dropped.
+    /// Blocks the messages that `receivers` would get from `senders`, until the returned guard is dropped.
     pub fn cut_one_way(&self, receivers: &[usize], senders: &[usize]) -> Cut {
         self.cut_links(
             receivers

@@ -1,18 +1,21 @@
-//! Delta debugging: removes progressively smaller chunks from a list while the remainder still fails (Zeller and
-//! Hildebrandt, "Simplifying and isolating failure-inducing input", 2002).
+//! Delta debugging shrinks the input of a failing test, where the input is a list of items. It tries to remove
+//! progressively smaller chunks of the list. If the test still fails without a chunk, the chunk stays removed. See
+//! Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input", 2002.
 
 /// The outcome of testing a shorter list.
 pub(super) enum TestOutcome<T> {
-    /// The list still fails. Contains the items that the test actually used, which may be fewer than it was given.
+    /// The test still fails. The vector contains the items that the test actually used. A test does not have to use
+    /// every item that it is given.
     Fails(Vec<T>),
-    /// The list no longer fails in the same way.
+    /// The test passes, or fails in a different way.
     Passes,
-    /// The list was not tested, and the search must end.
+    /// The test did not run because the search has used up its budget. The search must end.
     OutOfBudget,
 }
 
-/// Returns the shortest failing sublist of `items` found in one pass. The chunk size starts at half the list and is
-/// halved down to a single item. At each size, chunks are tried from front to back.
+/// Shrinks `items`, and returns the shortest list on which the test failed. The chunk size starts at half the length of
+/// the list, and is halved until it reaches 1. At each size, the function goes through the list once, from front to
+/// back.
 pub(super) fn delta_debug<T: Clone>(
     mut items: Vec<T>,
     mut test: impl FnMut(Vec<T>) -> TestOutcome<T>,
@@ -20,8 +23,8 @@ pub(super) fn delta_debug<T: Clone>(
     let mut chunk_size = items.len();
     loop {
         chunk_size = chunk_size.div_ceil(2);
-        // Track the position as a distance from the end of the list, because a test may also drop items that precede
-        // the chunk.
+        // Count the untried items at the end of the list instead of storing an index. An index could go stale, because
+        // a failing test may also drop items that precede the chunk.
         let mut untried_count = items.len();
         while untried_count > 0 {
             let start = items.len() - untried_count;

@@ -1,18 +1,18 @@
-//! Finds the first message that differs between two runs with the same seed.
+//! Compares a run with its replay (a second run with the same seed), and finds the first message that differs.
 
 use anyhow::Result;
 
 use crate::text::{cut_off, floor_char_boundary};
 use crate::trace::{MessageRow, MessageTable};
 
-/// The maximum number of body characters to show.
+/// The maximum number of characters to show from a message body.
 const BODY_CHARS_MAX: usize = 100;
 
-/// The number of bytes of a long body to show before the first difference.
+/// If two bodies differ, the excerpts start this many bytes before the first differing byte.
 const CONTEXT_BYTES: usize = 50;
 
-/// Compares two message logs in the format of `messages.jsonl`. Returns a three-line description of the first
-/// difference, or `None` if the logs are identical.
+/// Compares two message logs in the format of `messages.jsonl`. Returns a description of the first difference, or
+/// `None` if the logs are identical.
 ///
 /// # Errors
 ///
@@ -22,8 +22,8 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
         return Ok(None);
     }
     let mut tables = [MessageTable::read(first)?, MessageTable::read(replay)?];
-    // Align the two logs on their first messages. Their time origins may differ: times are normally relative to the end
-    // of setup, but a run that aborted during setup never reached that point.
+    // Align the two logs on their first messages. Their time origins may differ. Times are normally relative to the end
+    // of setup, but a run that aborted during setup has a different origin.
     if let [Some(start), Some(replay_start)] = tables
         .each_ref()
         .map(|table| Some(table.rows.first()?.sent_us))
@@ -44,7 +44,8 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
         })
         .find(|(_, [first, replay])| first != replay);
     let Some((index, [first, replay])) = first_difference else {
-        // The logs differ but the tables match, so the difference is in the truncated part of a very long body.
+        // The logs differ but the parsed tables match. A table keeps only the start of a very long body, so the
+        // difference must be in the rest of such a body.
         return Ok(Some("a very long message differs near its end".to_owned()));
     };
     let skipped_bytes = match (&first, &replay) {

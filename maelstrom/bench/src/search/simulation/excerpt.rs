@@ -1,11 +1,13 @@
-//! Builds tiny excerpts of a failing run around its *witnesses*: the operations that demonstrate the failure. An
-//! excerpt keeps only the witnesses, a few earlier writes, and the faults that were active at the time. A *trial*
-//! replays the run with only those parts.
+//! Builds tiny excerpts of a failing run. The *shrinker* uses them in its search for a smaller run that still fails.
 //!
-//! Delta debugging assumes that a run still fails after an irrelevant operation is removed. That does not hold for
-//! nodes with random timeouts, where every change leads to different elections and a trial reproduces the failure only
-//! by luck. An excerpt removes nearly everything at once, so one lucky trial is enough. Each excerpt is tried several
-//! times with different random numbers.
+//! The *witnesses* are the operations that demonstrate the failure. An *excerpt* keeps only the witnesses, a few
+//! earlier writes, and the faults that were active around the witnesses. A *trial* replays the run with only those
+//! parts.
+//!
+//! The shrinker also uses delta debugging, which assumes that a run still fails after an irrelevant operation is
+//! removed. That assumption is false if nodes have random timeouts. Every change then leads to different elections, so
+//! a trial reproduces the failure only by chance. An excerpt removes nearly everything at once, so it is enough if a
+//! single trial reproduces the failure. Each excerpt is tried several times with different random numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -15,25 +17,31 @@ use crate::generator::PinnedOperation;
 use crate::history::{History, Kind, Operation};
 use crate::trace::fault_intervals;
 
-/// How many of the successful writes before each witness an excerpt includes. Each size is tried. These writes
-/// establish state, such as the value that a compare-and-set expects.
+/// The context sizes to try. An excerpt with context size *n* includes the last *n* successful writes before each
+/// witness. These writes establish state, such as the value that a compare-and-set expects.
 const CONTEXT_SIZES: [usize; 3] = [0, 2, 4];
 
-/// The number of retries (extra trials with different random numbers), shared round-robin among the excerpts. The
-/// number is limited because, if no excerpt can fail, these trials waste part of the shrinker's limited budget, which
-/// delta debugging needs.
+/// The total number of *retries*, which are extra trials with different random numbers. The retries cycle through the
+/// excerpts.
+///
+/// The number is small because the shrinker has a limited budget. If no excerpt can reproduce the failure, the retries
+/// waste budget that delta debugging needs.
 const RETRIES: usize = 24;
 
-/// How far a retry shifts each operation away from the last fault in time. With this margin, an earlier write
-/// replicates before the fault begins, and a typical election ends before the next read. A much larger margin would let
-/// lagging nodes catch up, which would hide the failure.
+/// A retry moves the operations away from the last fault by this much time. Operations before the fault run earlier,
+/// and operations after the fault run later.
+///
+/// With this margin, a write is replicated before the fault begins, and a typical election ends before the next read. A
+/// much larger margin would let lagging nodes catch up, which would hide the failure.
 const FAULT_MARGIN: Duration = Duration::from_millis(500);
 
-/// The operations and faults that demonstrate a run's failure. Each is identified by its index in the run.
+/// The operations and faults that demonstrate a run's failure. Both are identified by position: the run's first
+/// operation is operation 0, and its first fault is fault 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Witnesses {
-    /// One set of operations for each of the [`CONTEXT_SIZES`]: the witnesses and the writes that precede them. `None`
-    /// marks an operation that cannot be pinned, that is, replayed as a fixed operation.
+    /// One set of operations for each of the [`CONTEXT_SIZES`]. Each set contains the witnesses and the writes that
+    /// precede them. A *pinned* operation is replayed at a fixed time on a fixed thread. `None` marks an operation that
+    /// cannot be pinned.
     operation_sets: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
     /// The faults that were active between the first and last witnesses, with their time intervals.
     faults: BTreeMap<usize, RangeInclusive<Duration>>,
@@ -49,8 +57,8 @@ pub(super) struct Excerpt {
 }
 
 impl Witnesses {
-    /// Collects the witnesses from a history. `entries` holds their indices in the history, and `threads` is the number
-    /// of client threads in the run.
+    /// Collects the witnesses from a history. `witness_indices` holds the indices of their history entries, and
+    /// `thread_count` is the number of client threads in the run.
     pub fn of(history: &History, entries: &[usize], threads: usize) -> Witnesses {
         let mut witnesses = Witnesses {
             operation_sets: vec![BTreeMap::new(); CONTEXT_SIZES.len()],
@@ -79,8 +87,8 @@ impl Witnesses {
         }
         if let Some((&from, &to)) = times.first().zip(times.last()) {
             let faults = fault_intervals(history);
-            // Number the faults by the history entry that starts them, because a fault that affects several nodes has
-            // one interval per node.
+            // A fault that affects several nodes has one interval per node, but starts with a single history entry. The
+            // faults are therefore numbered by these entries, not by their intervals.
             let starts: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
             let active_faults = faults.iter().filter(|fault| fault.overlaps(from, to));
             witnesses.faults = active_faults
@@ -90,9 +98,10 @@ impl Witnesses {
         witnesses
     }
 
-    /// Returns the excerpts in the order in which they should be tried. `main_phase_ops` is the number of operations in
-    /// the main phase. Later operations belong to the final phase, such as the final reads. Excerpts omit them, because
-    /// the final phase runs in every trial anyway.
+    /// Returns the excerpts in the order in which they should be tried.
+    ///
+    /// `main_phase_ops` is the number of operations in the run's main phase. Later operations, such as the final reads,
+    /// belong to the final phase. Excerpts omit these operations, because every trial runs the final phase anyway.
     pub fn excerpts(&self, main_phase_ops: usize) -> Vec<Excerpt> {
         let mut operation_sets: Vec<Vec<PinnedOperation>> = self
             .operation_sets
@@ -104,6 +113,7 @@ impl Witnesses {
                     .collect()
             })
             .collect();
+        // An excerpt must remove at least half of the main phase's operations.
         operation_sets
             .retain(|operations| !operations.is_empty() && 2 * operations.len() <= main_phase_ops);
         operation_sets.dedup();
@@ -163,7 +173,10 @@ mod tests {
             {partition}
             0 invoke read nil\n0 ok read 1"
         ));
+        // The witnesses are the write of value 3 (history entry 9) and the read (entry 19).
         let excerpts = Witnesses::of(&history, &[9, 19], 1).excerpts(100);
+        // Each operation is printed as its time in ms, its thread, its function and its value. The positions of the
+        // faults follow in braces.
         let describe = |excerpt: &Excerpt| {
             let operations = excerpt
                 .operations
@@ -185,6 +198,7 @@ mod tests {
                 "40 0 write 1; 80 0 write 3; 180 0 read nil; {1, 2}",
             ]
         );
+        // The first retry moves both operations away from the last fault.
         assert_eq!(describe(&excerpts[4]), "0 0 write 3; 680 0 read nil; {2}");
     }
 

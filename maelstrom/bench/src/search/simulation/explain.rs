@@ -1,4 +1,4 @@
-//! Explains a small run as a list of events.
+//! Explains a simulated run as a list of events.
 
 use super::shrink::Replay;
 use super::{Reduction, Run, closure};
@@ -8,8 +8,8 @@ use crate::trace::{MessageTable, StateLog};
 
 pub use crate::explanation::EVENTS_MAX;
 
-/// Returns one line for each event that led to the run's anomaly, in chronological order. If the run has no anomaly,
-/// the lines list its first operations and its faults.
+/// Returns one line for each event that led to the run's anomaly, in chronological order. If there is no anomaly, the
+/// lines list the run's faults and its first few operations.
 ///
 /// The run must have recorded all messages.
 pub fn story(run: &Run) -> Vec<String> {
@@ -17,7 +17,7 @@ pub fn story(run: &Run) -> Vec<String> {
 }
 
 /// Explains a failing run, and verifies the suspected cause by replaying the run. `simulate` must produce the same run
-/// on every call.
+/// on every call. Returns `None` if the run cannot be replayed, or if there is no anomaly to explain.
 pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
     let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
     explained_replay(Reduction::default(), &replay)?
@@ -25,12 +25,15 @@ pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
         .diagnosis
 }
 
-/// Replays a run for a report, without the parts that `reduction` removes. Returns `None` if the replay cannot run. If
-/// the run fails, explains it and verifies the suspected cause with more replays.
+/// Replays a run, keeping only the operations and faults that `reduction` selects. If the replayed run shows an
+/// anomaly, this function adds an explanation to its results, and verifies the suspected cause with more replays.
+/// Returns `None` if the replay cannot be performed.
 pub(super) fn explained_replay(mut reduction: Reduction, replay: Replay<'_>) -> Option<Run> {
+    // Record the nodes' states, so that a report can show them.
     reduction.watches_states = true;
     let mut run = replay(&reduction).ok()?;
     let table = run.message_table();
+    // An intervention suppresses some faults in a replay, to test whether those faults cause the anomaly.
     run.results
         .explain_by_replay(&run.outcome.history, &table, &|intervention| {
             let modified_reduction = Reduction {

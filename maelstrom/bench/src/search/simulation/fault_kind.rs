@@ -1,5 +1,5 @@
-//! The kinds of fault that a swarm samples from, with their severity and timing. A swarm is a series of runs, each with
-//! a random configuration.
+//! The kinds of fault that a swarm can inject, and the sampling of each fault's severity and timing. A *swarm* is a
+//! series of runs, each with a random configuration.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ use crate::nemesis::{
 };
 use crate::seed::ChaCha8Rng;
 
-/// The maximum mean duration of a brief fault, in milliseconds. Such a fault can end while a message is still in
-/// flight.
+/// The mean duration of a *brief* fault is sampled from 1 ms up to this many milliseconds. A brief fault can end while
+/// a message is still in flight.
 const BRIEF_MS_MAX: u64 = 50;
 
 /// A kind of fault.
@@ -29,9 +29,9 @@ pub enum FaultKind {
     Duplication,
     /// Messages are overtaken by later ones.
     Delays,
-    /// Nodes are killed, and restart without their memory.
+    /// Nodes are killed and restarted, and lose their in-memory state.
     Kill,
-    /// Nodes are suspended, and resume with their memory intact.
+    /// Nodes are suspended and resumed, and keep their in-memory state.
     Pause,
     /// Wall clocks are wrong.
     ClockSkew,
@@ -69,8 +69,8 @@ impl FaultKind {
         }
     }
 
-    /// Returns whether this is a network fault that the [adversary](super::Swarm::adversary), a nemesis that makes
-    /// targeted attacks, injects itself.
+    /// Returns whether this is one of the network faults that the [adversary](super::Swarm::adversary) injects. The
+    /// adversary is a nemesis that makes targeted attacks.
     pub fn is_made_by_adversary(self) -> bool {
         matches!(
             self,
@@ -78,7 +78,7 @@ impl FaultKind {
         )
     }
 
-    /// Returns the name of this kind in messages. It also names the kind's random stream.
+    /// Returns the name of this kind for display. The name also selects the random number stream for this kind.
     pub(super) fn name(self) -> &'static str {
         match self {
             FaultKind::Partition => "partition",
@@ -105,8 +105,9 @@ impl FaultKind {
         }
     }
 
-    /// Samples a severity and a timing for a fault that is active before `end`. The timing is one of three patterns:
-    /// periodic, periodic with brief activations, or a single activation.
+    /// Samples a severity and a timing for a fault of this kind. `end` marks the end of the period in which faults are
+    /// injected. The timing follows one of three patterns: the fault recurs, recurs but is brief each time, or occurs
+    /// once.
     pub(super) fn sample(self, end: Duration, rng: &mut ChaCha8Rng) -> ScheduledFault {
         let end_ms = end.as_millis() as u64;
         let severity = rng.random::<f64>();

@@ -20,13 +20,13 @@ pub struct Load {
     /// The number of client threads, or `None` for the workload's default.
     pub(super) concurrency: Option<usize>,
     pub(super) final_operation: Option<Invocation>,
-    /// The target node and the operations of each scripted client.
+    /// For each scripted client (see `Load::client`), the index of its node and the operations that it sends.
     scripted_clients: Vec<(usize, Vec<Invocation>)>,
 }
 
 impl Load {
-    /// Creates a load with one client per node, at 10 operations per second for 10 seconds. All other settings have
-    /// Maelstrom's defaults.
+    /// Creates a load that runs for 10 seconds at 10 operations per second, with one client per node. All other
+    /// settings have Maelstrom's defaults.
     pub fn of(workload: impl Workload + 'static) -> Load {
         Load::of_any(Arc::new(workload))
     }
@@ -48,7 +48,7 @@ impl Load {
         }
     }
 
-    /// Sets an option of the workload, such as `products`.
+    /// Sets a workload-specific option by name, for example `key-count`.
     ///
     /// # Panics
     ///
@@ -100,9 +100,9 @@ impl Load {
         self
     }
 
-    /// Adds a scripted client that sends these operations to `node`, in order. Scripted clients replace the workload's
-    /// random operations. With scripted clients, the final phase (such as the final reads) runs only if
-    /// [`final_operation`](Load::final_operation) is set.
+    /// Adds a *scripted client*, which sends these operations to `node` in order. If a load has any scripted clients,
+    /// the workload generates no random operations. The final phase (such as the final reads) then runs only if you set
+    /// a [`final_operation`](Load::final_operation).
     ///
     /// Each operation is written as in a history: the function name followed by an EDN value, such as `write [0 1]`.
     ///
@@ -123,8 +123,11 @@ impl Load {
         !self.scripted_clients.is_empty()
     }
 
-    /// Assigns the scripted clients to threads, and updates the concurrency to match. Returns `None` if there are no
-    /// scripted clients. Thread `i` always sends to node `i % node_count`, so some threads may stay idle.
+    /// Assigns each scripted client to a thread, and sets the concurrency to the number of threads. Returns `None` if
+    /// there are no scripted clients.
+    ///
+    /// Thread `i` always sends to node `i % node_count`, so every node has the same number of threads. If a node has
+    /// fewer clients than threads, the extra threads stay idle.
     pub(super) fn build_script(&mut self, node_count: usize) -> Option<Script> {
         if !self.has_scripted_clients() {
             return None;
@@ -170,8 +173,9 @@ impl Load {
         self.option("topology", topology)
     }
 
-    /// Replaces the workload's final-phase operation. Every client thread executes this operation once, after all
-    /// faults have ended and the cluster has had time to recover. The history marks the operation with `:final? true`.
+    /// Sets the operation of the final phase, overriding the workload's default. Every client thread executes this
+    /// operation once, after all faults have ended and the cluster has had time to recover. The history marks the
+    /// operation with `:final? true`.
     ///
     /// The operation can be a string such as `read`, in the same syntax as for [`client`](Load::client).
     pub fn final_operation(self, invocation: impl Into<Invocation>) -> Load {

@@ -1,4 +1,5 @@
-//! Runs tests in virtual time, with the same nodes, network, workloads, nemesis and checkers as in real time.
+//! Runs tests in virtual time. A simulation uses the same nodes, network, workloads, nemesis and checkers as a
+//! real-time test.
 //!
 //! ```
 //! use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
@@ -102,30 +103,31 @@ use crate::workload::Settings;
 use explore::Order;
 use script::Script;
 
-/// Returns a duration in milliseconds.
+/// Returns a duration of `count` milliseconds.
 pub const fn ms(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
-/// Returns a duration in seconds.
+/// Returns a duration of `count` seconds.
 pub const fn secs(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
 type FaultScript = Box<dyn FnOnce(NetworkControl) -> std::pin::Pin<Box<dyn Future<Output = ()>>>>;
 
-/// A test of Rust nodes in virtual time. Its [`Load`] is passed to [`run`](Simulation::run).
+/// A test that runs Rust nodes in virtual time. The workload and its settings, together called the [`Load`], are passed
+/// to [`run`](Simulation::run).
 pub type Simulation = Builder<()>;
 
-/// A test of a workload, with Rust nodes in virtual time or with any program in real time.
+/// A test of one workload. It can run either Rust nodes in virtual time or an arbitrary program in real time.
 #[cfg(unix)]
 pub type Test = Builder<Load>;
 
 /// Describes one run: its seed, its nodes, its network and its faults.
 ///
-/// Use this type through one of its two aliases. A [`Test`] receives its load (the workload and its settings) at
-/// construction, and returns errors. A [`Simulation`] has the same options, but receives its load as an argument to
-/// `run`, and panics on errors. Use `Simulation` to run several loads on the same cluster configuration.
+/// Use this type through one of its two aliases, which have the same options. A [`Test`] takes its load (the workload
+/// and its settings) when it is constructed, and reports errors through a `Result`. A [`Simulation`] takes its load as
+/// an argument to `run`, and panics on errors. Use `Simulation` to run several loads on the same cluster configuration.
 #[must_use = "a test does nothing until it runs"]
 #[cfg_attr(
     not(unix),
@@ -139,9 +141,12 @@ pub struct Builder<L> {
     /// The program and its arguments, if the nodes run as processes.
     program: Option<(PathBuf, Vec<String>)>,
     latency: Latency,
+    /// The handle to the messages in transit. If it is set, messages can be delivered in any order.
     in_flight: Option<InFlight>,
+    /// The network faults that are in effect. Fault scripts change them during the run.
     faults: Rc<RefCell<Faults>>,
     schedules: Vec<Schedule>,
+    /// Individual requests and faults, each with the time at which it happens.
     commands: Option<steering::Schedule>,
     services: ServiceOptions,
     fault_scripts: Vec<FaultScript>,
@@ -151,11 +156,12 @@ pub struct Builder<L> {
     outages: Vec<Outage>,
     verbose: bool,
     notes: Vec<String>,
-    /// The parts of the run to keep, if the run is being shrunk to a smaller failing example.
+    /// The parts of the run to keep. *Shrinking* sets this field to cut a failing run down to a smaller example.
     reduction: Reduction,
-    /// The order of events to follow, if the run is part of an exhaustive search.
+    /// The order in which events must happen. It is set only when an exhaustive search tries every possible order.
     order: Option<Order>,
-    /// The fixed operations that the clients execute, if an exhaustive search controls when each one starts.
+    /// A fixed list of operations for the clients. It is set only when an exhaustive search decides when each operation
+    /// starts.
     client_script: Option<Script>,
 }
 
@@ -165,7 +171,8 @@ impl Simulation {
         Builder::with_load(()).seed(seed)
     }
 
-    /// Simulates the run and checks it. If `EDDY_SEED=n` is set, prints the run's description first.
+    /// Simulates the run and checks it. If the environment variable `EDDY_SEED` selects a seed to replay, first prints
+    /// the run's description.
     ///
     /// # Panics
     ///
@@ -219,7 +226,7 @@ impl<L> Builder<L> {
         Self { node_count, ..self }
     }
 
-    /// Sets the function that creates the nodes, which then run in-process in virtual time.
+    /// Sets the function that creates the nodes. The nodes then run inside this process, in virtual time.
     pub fn simulated<M: IntoNode + 'static>(
         mut self,
         make_node: impl Fn(&Context) -> M + Clone + 'static,
@@ -240,9 +247,10 @@ impl<L> Builder<L> {
         Self { latency, ..self }
     }
 
-    /// Delivers messages between servers independently of each other, so that they can arrive in any order. By default,
-    /// a message can be blocked behind one that is due later, as in Maelstrom's network. The default keeps metrics
-    /// comparable with Maelstrom's, but rules out many delivery orders.
+    /// Delivers messages between servers independently of each other, so that they can arrive in any order.
+    ///
+    /// By default, the network behaves like Maelstrom's, where a slow message can hold up other messages. That keeps
+    /// metrics comparable with Maelstrom's, but rules out many delivery orders.
     pub fn reordering(self) -> Self {
         self.in_flight(InFlight::default())
     }
@@ -254,14 +262,14 @@ impl<L> Builder<L> {
         Self { in_flight, ..self }
     }
 
-    /// Adds a fault with its schedule. May be called several times.
+    /// Adds a fault. `schedule` specifies both the fault and its timing. This method may be called several times.
     pub fn nemesis(mut self, schedule: Schedule) -> Self {
         self.schedules.push(schedule);
         self
     }
 
-    /// Executes a schedule of commands (manual requests and faults) during the run, such as a schedule recorded from an
-    /// interactive session.
+    /// Sets the commands to execute during the run. Each command sends one request or injects one fault at a given
+    /// time. For example, the commands may be a recording of an interactive session.
     pub fn commands(self, commands: steering::Schedule) -> Self {
         let commands = Some(commands);
         Self { commands, ..self }
@@ -272,7 +280,8 @@ impl<L> Builder<L> {
         Self { services, ..self }
     }
 
-    /// Adds a fault script, which runs concurrently with the nodes in virtual time.
+    /// Adds a *fault script*, an async function that injects faults through a `NetworkControl`. The script runs
+    /// concurrently with the nodes, in virtual time.
     pub fn script<F: Future<Output = ()> + 'static>(
         mut self,
         script: impl FnOnce(NetworkControl) -> F + 'static,
@@ -290,7 +299,7 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Records the states that nodes report with [`Context::show`], for display. See [`Run::states`].
+    /// Records the states that nodes report through [`Context::show`]. [`Run::states`] returns them.
     pub fn watch_states(self) -> Self {
         Self {
             watches_states: true,
@@ -308,8 +317,8 @@ impl<L> Builder<L> {
         }
     }
 
-    /// [Checks convergence](Self::check_convergence), and then injects these faults into the idle cluster, one at a
-    /// time. [`Run::recovery`] reports how the cluster recovered.
+    /// Enables the [convergence check](Self::check_convergence). After that check, the given outages are injected into
+    /// the idle cluster, one at a time. [`Run::recovery`] reports how the cluster recovered.
     pub fn outages(self, outages: impl IntoIterator<Item = Outage>) -> Self {
         Self {
             outages: outages.into_iter().collect(),
@@ -317,13 +326,14 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Adds a note to the run's description, such as other values sampled from the seed.
+    /// Adds a note to the run's description. For example, a test can note the parameters that it sampled from the seed.
     pub fn note(mut self, note: impl fmt::Display) -> Self {
         self.notes.push(note.to_string());
         self
     }
 
-    /// Simulates the run. If the run is being shrunk, applies the reduction first.
+    /// Simulates the run. While a failing test is being shrunk, `closure::intercept` supplies a reduction, which is
+    /// applied first.
     fn simulate(mut self, mut load: Load) -> Run {
         closure::intercept(|reduction| {
             if let Some(reduction) = reduction {
@@ -333,11 +343,13 @@ impl<L> Builder<L> {
         })
     }
 
-    /// Applies a reduction, which removes parts of the run. The nodes and the commands must already be set.
+    /// Removes the parts of the run that `reduction` does not keep. Set the nodes and the commands before calling this
+    /// method.
     #[doc(hidden)]
     pub fn reduce(&mut self, reduction: Reduction, load: &mut Load) {
-        // Resolve the client count first, so that it does not shrink with the node count.
+        // The default client count depends on the node count. Compute it now, before the reduction removes nodes.
         load.settings = self.settings(load);
+        // Lower the node count, the client count and the time limit to the reduction's values.
         reduction.bound(&mut load.settings, &mut load.fault_free_tail);
         load.concurrency = Some(load.settings.concurrency);
         self.node_count = load.settings.nodes.len();
@@ -357,7 +369,7 @@ impl<L> Builder<L> {
     /// Returns an error if the settings do not meet the workload's requirements. The error describes those
     /// requirements.
     pub fn validate(&self, load: &Load) -> Result<()> {
-        // A workload's requirements apply only to its generated operations, not to scripted clients.
+        // Scripted clients run a fixed list of operations. The requirements concern only generated operations.
         if load.has_scripted_clients() {
             return Ok(());
         }
@@ -380,15 +392,15 @@ impl<L> Builder<L> {
             .collect()
     }
 
-    /// Executes the run on a host and checks it. Fault scripts and clock skew are implemented by the simulated host,
-    /// not by this function.
+    /// Executes the run with the nodes on `host`, and checks the result. This function does not handle fault scripts or
+    /// clock skew, because the simulated host does.
     fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
         let (plan, check_outcome) = self.into_plan(load);
         let outcome = runner::run(plan, host, &mut NoopObserver);
         check_outcome(outcome, host.now())
     }
 
-    /// Simulates the run and checks it. Unlike [`Simulation::run`], this method does not let a shrinker or an
+    /// Simulates the run exactly as configured, and checks it. By contrast, [`Simulation::run`] lets shrinking or an
     /// exhaustive search take control of the run.
     #[doc(hidden)]
     pub fn run_once(mut self, load: Load) -> Run {
@@ -417,8 +429,8 @@ impl<L> Builder<L> {
         check_outcome(outcome, host.now())
     }
 
-    /// Returns the plan for the runner, and a function that checks the outcome. That function also takes the elapsed
-    /// virtual time.
+    /// Returns the plan for the runner, and a function to call afterward. That function takes the run's outcome and the
+    /// elapsed virtual time, and returns the checked run.
     fn into_plan(mut self, mut load: Load) -> (Plan, impl FnOnce(Outcome, Duration) -> Run) {
         let script = self
             .client_script
@@ -446,6 +458,7 @@ impl<L> Builder<L> {
             outages: self.outages,
             ..Plan::new(load.workload, settings, self.seed)
         };
+        // Skip the operations and faults that the reduction omits.
         self.reduction.filter(&mut plan);
         let check = Run::prepare(&mut plan, description, self.recording == Recording::All);
         let check_outcome = move |outcome: Outcome, virtual_time| {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::thread;
 
-/// Calls `work` for each job, using all cores, until `work` returns a value. If several jobs produce a value, returns
-/// the value of the one that comes first in `jobs`.
+/// Calls `work` for each job, using all cores, until `work` returns `Some`. If several jobs return `Some`, the result
+/// comes from the job that is earliest in `jobs`.
 ///
 /// Jobs start in order, and every started job runs to completion, so the result does not depend on thread scheduling.
 pub fn find_on_all_cores<T, R: Send>(
@@ -20,6 +20,7 @@ pub fn find_on_all_cores<T, R: Send>(
     on_each_core(jobs_max, || {
         while let Some((index, job)) = next_job() {
             if let Some(value) = work(job) {
+                // Start no further jobs.
                 *queue.lock().expect(NOT_POISONED) = None;
                 values.lock().expect(NOT_POISONED).insert(index, value);
             }
@@ -32,7 +33,8 @@ pub fn find_on_all_cores<T, R: Send>(
         .next()
 }
 
-/// Calls `work` in parallel on one thread per core, using at most `cores_max` threads.
+/// Runs `work` in parallel on one thread per core, but on at most `max_threads` threads. The current thread is one of
+/// these threads.
 pub(super) fn on_each_core(cores_max: usize, work: impl Fn() + Sync) {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     // Name the workers after the current thread. In a test, this makes panic messages show the test's name.

@@ -1,9 +1,12 @@
-//! Describes which parts of a run are kept when it is shrunk.
+//! Describes a smaller version of a simulated run. *Shrinking* searches for the smallest version that still fails.
 //!
-//! A run consists of numbered decisions of several kinds: operations, fault activations, the moves of the adversary (a
-//! nemesis that attacks in rounds), and message faults (a single message being lost, duplicated, delayed or blocked). A
-//! [`Reduction`] keeps a subset of each kind, and bounds the node count, the client count and the duration. A reduction
-//! and a seed together determine the run. The text form of a reduction is called a replay token.
+//! A run consists of four kinds of numbered decisions: client operations, faults, message faults, and the moves of the
+//! adversary. A *message fault* loses, duplicates, delays or blocks a single message. The *adversary* is a nemesis that
+//! attacks the cluster in rounds.
+//!
+//! A [`Reduction`] keeps a subset of each kind of decision. It also limits the node count, the client count and the
+//! length of the *main phase*, in which the clients generate operations. A reduction and a seed together determine the
+//! run. The text form of a reduction is called a *replay token*.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -20,15 +23,14 @@ use crate::seed::Seed;
 use crate::steering::{Schedule, ScheduledCommand, Steering};
 use crate::workload::Settings;
 
-/// The largest index allowed in a replay token. The limit keeps a mistyped range from exhausting memory. No real run
-/// has this many decisions.
+/// The largest decision index allowed in a replay token. Ranges are expanded into sets, so a mistyped range could
+/// otherwise exhaust memory. No real run has this many decisions.
 const INDEX_MAX: u64 = 10_000_000;
 
 /// The parts of a run that remain after shrinking.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reduction {
-    /// The zero-based index of the run to reduce, since a scenario (the body of a test) may execute several runs. The
-    /// other runs are unchanged.
+    /// The zero-based index of the run to reduce, in case a test executes several runs. The other runs are unchanged.
     pub run: u64,
     /// The maximum number of nodes.
     pub nodes: Option<usize>,
@@ -36,31 +38,33 @@ pub struct Reduction {
     pub clients: Option<usize>,
     /// The maximum length of the main phase.
     pub time_limit: Option<Duration>,
-    /// Fixed operations that replace the workload's generated ones. If the list is empty, operations are generated as
-    /// usual.
+    /// An explicit list of operations, each *pinned* to a time and a client thread. They replace the operations that
+    /// the workload would generate. If the list is empty, operations are generated as usual.
     pub pinned: Vec<PinnedOperation>,
     /// The operations to keep.
     pub operations: Kept,
     /// The faults to keep, numbered in the order in which they start.
     pub faults: Kept,
-    /// The message faults to keep, such as drops and delays.
+    /// The message faults to keep.
     pub messages: Kept,
     /// The adversary's moves to keep.
     pub moves: Kept,
-    /// The scheduled commands to keep. These are manual requests and faults, each given for a fixed time.
+    /// The scheduled commands to keep. A command is a request or a fault that the user scheduled for a specific time.
     pub commands: Kept,
-    /// A salt for the random choices of the nodes and for the adversary's choice of targets. With 0, those choices are
-    /// the same as in the original run. The salt does not affect operations, faults or the adversary's rounds.
+    /// A salt that varies the nodes' random choices and the adversary's choice of targets. If the salt is 0, those
+    /// choices are the same as in the original run. The salt does not affect operations, faults or the adversary's
+    /// rounds.
     pub variation: u64,
-    /// A change to the network's faults, which a replay makes to verify the suspected cause of a failure. It is not
-    /// part of the replay token.
+    /// An experiment that tests the suspected cause of a failure, for example by delivering a message that was lost in
+    /// the original run. This field is not part of the replay token.
     pub intervention: Option<Intervention>,
-    /// Whether a replay of Rust nodes records their states, for a report. This is not part of the replay token either.
+    /// Whether the replay records the nodes' states, so that a report can show them. This applies to Rust nodes that
+    /// run inside the simulator. This field is not part of the replay token.
     pub watches_states: bool,
 }
 
 impl Reduction {
-    /// Returns the reduction that selects one run of a scenario, and removes nothing from it.
+    /// Returns a reduction that applies to the run with index `run` and removes nothing.
     pub(super) fn of_run(run: u64) -> Reduction {
         Reduction {
             run,
@@ -68,9 +72,13 @@ impl Reduction {
         }
     }
 
-    /// Caps the node count, the client count and the time limit at this reduction's bounds. The time saved is taken
-    /// from the fault-free tail first, so faults end earlier only if the tail is used up. If the reduction keeps some
-    /// adversary moves but no operations, the rate becomes 0, and the main phase ends with the adversary's last round.
+    /// Lowers the node count, the client count and the time limit in `settings` to this reduction's maximums.
+    ///
+    /// `fault_free_tail` is the period without faults at the end of the main phase. A lower time limit shortens this
+    /// period first. The period with faults is shortened only after the tail has reached zero.
+    ///
+    /// If the reduction selects a subset of the adversary's moves and keeps no operations, the operation rate and the
+    /// tail both become 0. The main phase then ends with the adversary's last round.
     pub fn bound(&self, settings: &mut Settings, fault_free_tail: &mut Duration) {
         if let Some(nodes) = self.nodes {
             settings.nodes.truncate(nodes);
@@ -129,9 +137,10 @@ impl Reduction {
 
 impl fmt::Display for Reduction {
     /// Writes the replay token. For example, `0,n3,c2,t1500,o3.7-9,f,m12` means run 0 with 3 nodes, 2 clients, a time
-    /// limit of 1.5 s, operations 3 and 7 to 9, no faults, and message fault 12. The prefix `s` lists commands, `a`
-    /// lists the adversary's moves, and `v` selects a variation. Pinned operations come last, each preceded by a
-    /// semicolon.
+    /// limit of 1.5 s, operations 3 and 7 to 9, no faults, and message fault 12.
+    ///
+    /// There are three more prefixes: `s` for the scheduled commands, `a` for the adversary's moves, and `v` for the
+    /// `variation` salt. Pinned operations come last, each preceded by a semicolon.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.run)?;
         let time_limit_ms = self.time_limit.map(|limit| limit.as_millis() as usize);

@@ -19,13 +19,15 @@ use crate::store::{self, RunDirectory, RunRecord, RunSummary};
 use crate::trace::{MessageTable, NodeState, StateLog};
 use crate::workload::{AnyWorkload, Settings};
 
-/// The outcome of a simulated run, with its verdict.
+/// A simulated run that has finished and has been checked.
 pub struct Run {
     pub(super) seed: Seed,
     pub(super) description: String,
     pub(super) settings: Settings,
     pub(super) workload: AnyWorkload,
+    /// What happened during the run, including the history and the message counts.
     pub(super) outcome: Outcome,
+    /// What the checkers concluded from the outcome.
     pub(super) results: Results,
     pub(super) virtual_time: Duration,
     /// The message log, if all messages were recorded.
@@ -57,8 +59,11 @@ fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&
 }
 
 impl Run {
-    /// Prepares `plan` for a run. If `logs_messages` is set, the run keeps all messages and log lines in memory.
-    /// Returns a function that checks the outcome. That function also takes the elapsed virtual time.
+    /// Prepares `plan` for a run. If `records_messages` is set, the run keeps all messages and the nodes' log lines in
+    /// memory.
+    ///
+    /// Returns a function that the caller invokes after the run. That function takes the outcome and the elapsed
+    /// virtual time, checks the outcome, and builds the `Run`.
     pub(super) fn prepare(
         plan: &mut Plan,
         description: String,
@@ -90,24 +95,25 @@ impl Run {
         }
     }
 
-    /// Executes a plan on any host and checks the outcome. All messages are kept in memory.
+    /// Executes a plan and checks the outcome. `host` is the environment that runs the nodes. All messages are kept in
+    /// memory.
     #[doc(hidden)]
     pub fn perform(mut plan: Plan, mut host: impl Host, description: String) -> Run {
         let check_outcome = Run::prepare(&mut plan, description, true);
         let outcome = runner::run(plan, &mut host, &mut NoopObserver);
         let virtual_time = host.now();
-        // Drop the host before checking. The host may have pinned this thread to one core, but the checkers use all
-        // cores.
+        // Drop the host before checking, so that the checkers can use all cores. While the host exists, it may keep
+        // this thread pinned to one core.
         drop(host);
         check_outcome(outcome, virtual_time)
     }
 
-    /// Converts a fatal failure into an error, and otherwise returns the run unchanged. `is_fatal` decides which
-    /// failures are fatal.
+    /// Passes the error that aborted the run, if any, to `is_fatal`. Returns that error if it is fatal, and the
+    /// unchanged run otherwise.
     ///
     /// # Errors
     ///
-    /// Returns an error if the run aborted with a fatal failure.
+    /// Returns an error if the run aborted and `is_fatal` returns `true`.
     #[doc(hidden)]
     pub fn error_if_fatal(
         mut self,
@@ -125,18 +131,20 @@ impl Run {
         self.messages.as_ref().map(|MemoryLog(log)| log.borrow())
     }
 
-    /// Panics unless the run completed and its verdict is valid. The panic message explains the failure.
+    /// Asserts that the run completed and that its verdict is valid. The panic message explains the failure.
     pub fn assert_valid(&self) {
         self.assert_not_aborted();
         self.assert_verdict(self.verdict(), self.results.explanation());
     }
 
-    /// Panics unless the run completed and the workload's own checker accepts it.
+    /// Asserts that the run completed and that the workload's checker accepts it. The other checkers are ignored.
     ///
-    /// Use this instead of `assert_valid` if frequent faults can prevent progress. It accepts a run in which some kinds
-    /// of operation never succeed. An unknown verdict is accepted if fewer than two operations succeeded. With
-    /// [scripted clients](super::Load::client), an unknown verdict is always accepted, because some orders of events
-    /// produce a history with nothing to check.
+    /// Use this instead of `assert_valid` if frequent faults can prevent progress. Unlike `assert_valid`, this method
+    /// accepts a run in which some kinds of operation never succeed.
+    ///
+    /// It also accepts an unknown verdict in two cases. The first is a run in which fewer than two operations
+    /// succeeded. The second is a run with [scripted clients](super::Load::client), where the events can occur in an
+    /// order that leaves nothing to check.
     pub fn assert_safe(&self) {
         self.assert_not_aborted();
         let analysis = self.results.workload();
@@ -171,7 +179,7 @@ impl Run {
         );
     }
 
-    /// Panics unless both runs have the same operations and the same recorded messages. The panic message shows the
+    /// Asserts that both runs have the same operations and the same recorded messages. The panic message shows the
     /// first difference.
     pub fn assert_same(&self, other: &Run) {
         let seed = self.seed;
@@ -230,8 +238,8 @@ impl Run {
         &self.outcome.states
     }
 
-    /// Returns a table of all messages and their delivery outcomes. Falls back to the journal if the run did not record
-    /// all messages.
+    /// Returns a table of the messages and of what happened to each one. If the run did not record all messages, the
+    /// table has only those in the journal.
     #[doc(hidden)]
     pub fn message_table(&self) -> MessageTable {
         let table = self
@@ -274,8 +282,10 @@ impl Run {
         })
     }
 
-    /// Returns the kinds of failure in the run's verdict. The anomaly `unseen` (messages that no poll returned)
-    /// counts only if nothing else is wrong, because correct nodes also show that anomaly when clients get no replies.
+    /// Returns the names of the problems that made the run fail, such as anomalies or `aborted`.
+    ///
+    /// The Kafka anomaly `unseen` means that an acknowledged message never appeared in a poll. This anomaly is omitted
+    /// if there are others, because even correct nodes show it when their clients get no replies.
     pub(super) fn failure_kinds(&self) -> BTreeSet<String> {
         if self.failure().is_some() {
             return ["aborted".to_owned()].into();
@@ -284,8 +294,9 @@ impl Run {
         if failures.len() > 1 {
             failures.remove(ErrorType::Unseen.name());
         }
-        // Count availability only if the requirement is `total`, which a single failed operation violates. The shrinker
-        // compares these kinds between a run and its smaller versions, where a required fraction is meaningless.
+        // Count an availability failure only if the requirement is `total`: every operation must succeed. The reason is
+        // that shrinking compares this run's failure kinds with those of smaller runs. A weaker requirement, such as
+        // 90% success, is meaningless in those smaller runs.
         let availability = self.results().availability();
         if failures.is_empty()
             && availability.required == Some(Availability::Total)
@@ -307,8 +318,8 @@ impl Run {
         self.store(root, &self.record(None), None)
     }
 
-    /// Stores the run under `EDDY_REPORT_DIR`. Returns a message with the command that renders the run's report, or
-    /// with the error if the run could not be stored.
+    /// Stores this failed run under `EDDY_REPORT_DIR`. `command` is the command line that replays the run. Returns a
+    /// line for the user, which says either how to render the run's report or why the run could not be stored.
     pub(super) fn store_failure(&self, command: &str) -> String {
         let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
         match self.store(Path::new(&root), &self.record(Some(command)), None) {
@@ -399,11 +410,13 @@ impl Run {
         &self.outcome.warnings
     }
 
-    /// Returns how the cluster recovered after the run and its [outages](super::Simulation::outages).
+    /// Returns how the cluster recovered from the run's faults, and from any [outages](super::Simulation::outages)
+    /// (extra faults that are injected after the run).
     ///
     /// # Panics
     ///
-    /// Panics with the reason if the [convergence check](super::Simulation::check_convergence) has no result.
+    /// Panics if the [convergence check](super::Simulation::check_convergence), which measures the recovery, has no
+    /// result. The panic message says why.
     pub fn recovery(&self) -> &Recovery {
         self.outcome.recovery.as_ref().unwrap_or_else(|reason| {
             panic!(
@@ -433,7 +446,7 @@ impl Run {
         self.outcome.operations()
     }
 
-    /// Returns the number of messages between servers per client operation.
+    /// Returns the number of server-to-server messages per client operation.
     ///
     /// # Panics
     ///
@@ -447,11 +460,12 @@ impl Run {
         f64::from(per_op.expect("the run had operations"))
     }
 
-    /// Returns a quantile of the stable latency: the time until a value added to a set appears in every read.
+    /// Returns a quantile of the stable latencies. In a set workload, a value's stable latency is the time from its
+    /// addition until every read returns it.
     ///
     /// # Panics
     ///
-    /// Panics if the workload is not a set, or if no value ever became stable.
+    /// Panics if the workload is not a set workload, or if no value ever became stable.
     pub fn stable_latency(&self, quantile: f64) -> Duration {
         let set_analysis = self.results.workload_as::<SetAnalysis>();
         let set_analysis = set_analysis.expect("the workload is a set");
@@ -465,7 +479,8 @@ impl Run {
         f64::from(self.results.availability().ok_fraction())
     }
 
-    /// Returns a latency quantile over the successful operations whose function is `f`, such as `read`.
+    /// Returns a quantile of the latencies of one kind of operation. `f` names the kind, such as `read`. Only
+    /// successful operations count.
     ///
     /// # Panics
     ///

@@ -1,14 +1,15 @@
-//! Defines "the same failure" for all shrinkers, which search for a smaller version of a failing run.
+//! Decides whether two runs fail in the same way. Every shrinker (a search for a smaller version of a failing run) uses
+//! this definition.
 
 use std::collections::BTreeSet;
 
-/// Returns whether a smaller run fails in the same way as the original. The first argument holds the anomaly names of
-/// both runs, and the second holds the fault kinds that their explanations cite as causes. In each pair, the smaller
-/// run comes first.
+/// Returns whether a smaller run fails in the same way as the original run. Both arguments have the form
+/// `[smaller run, original run]`. The first argument holds the names of each run's anomalies. The second argument holds
+/// the kinds of faults that were blamed for each run's failure.
 ///
-/// The smaller run must show no new anomalies. If the original has any anomalies, the smaller run must show at least
-/// one of them. If the original's explanation cites any faults, the smaller run's explanation must not cite a new fault
-/// kind.
+/// Every anomaly of the smaller run must also occur in the original. If the original has anomalies, the smaller run
+/// must have at least one. If the original failure was blamed on faults, the smaller run's failure must not be blamed
+/// on any other kind of fault.
 pub fn is_same_failure(
     [anomalies, original_anomalies]: [&BTreeSet<String>; 2],
     [faults, original_faults]: [&BTreeSet<String>; 2],

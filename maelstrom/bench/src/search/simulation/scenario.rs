@@ -1,8 +1,8 @@
-//! Reports a scenario's progress, its result, and the command that replays a failure. A scenario is a test that runs
-//! many times: either with many seeds, or with many schedules (orders of events) in an exhaustive search.
+//! Reports a scenario's progress, its result, and the command that replays a failure. A *scenario* is a test that runs
+//! many times. It runs either once per seed, or once per schedule (order of events) in an exhaustive search.
 //!
-//! With `EDDY_SIM_REPORT` set, as in `make sim`, each scenario prints a line and each failure prints a paragraph. This
-//! output goes directly to stderr, because the test harness hides the output of passing tests.
+//! If `EDDY_SIM_REPORT` is set, as it is by `make sim`, each scenario prints a summary line, followed by the details of
+//! any failure. This report goes directly to stderr, because Rust's test harness hides the output of passing tests.
 
 use std::any::Any;
 use std::io::Write;
@@ -24,31 +24,33 @@ use crate::{panics, progress};
 pub(super) const NONDETERMINISM_HINT: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
      and a HashMap's order changes between runs.";
 
-/// A test that runs many seeds or schedules. This type reports the test's progress and result.
+/// The reporter for one scenario. It prints the scenario's progress and result.
 pub(super) struct Scenario {
     /// The test's module path and name, such as `faults::nothing_is_lost`.
     pub(super) name: String,
     /// The command that runs the test binary.
     command: String,
-    /// The heading in the report: the package name, followed by the name of the test binary if that is different.
+    /// The heading above the summary lines. It has the package name, and also the name of the test binary if the two
+    /// names differ.
     heading: String,
     /// Whether `EDDY_SIM_REPORT` is set.
     is_reporting: bool,
     started_at: Instant,
 }
 
-/// The report on a seed or a schedule for which the scenario panicked.
+/// Describes the seed or the schedule that made the scenario panic.
 pub(super) struct Failure {
     /// The failing seed, or `None` if a schedule failed.
     pub(super) seed: Option<Seed>,
     pub(super) replay_command: String,
-    /// The text of the report.
+    /// The description of the failure, for printing.
     pub(super) lines: Vec<String>,
     pub(super) panic: Box<dyn Any + Send>,
 }
 
 impl Scenario {
-    /// Returns the scenario of the current test. The test harness names each thread after its test.
+    /// Returns the scenario of the current test. Its name comes from the current thread, because Rust's test harness
+    /// names each thread after its test.
     #[expect(
         clippy::disallowed_methods,
         reason = "the report shows how long a scenario takes"
@@ -90,8 +92,8 @@ impl Scenario {
         self.replay_command_with_env(&format!("EDDY_SEED={seed}"))
     }
 
-    /// Returns the command that reruns this test with an environment variable set. `env_assignment` selects the run, as
-    /// in `EDDY_SEED=7`.
+    /// Returns the command that reruns this test, prefixed with `env_assignment`. That assignment, such as
+    /// `EDDY_SEED=7`, selects the run to replay.
     pub(super) fn replay_command_with_env(&self, env_assignment: &str) -> String {
         let Scenario { name, command, .. } = self;
         let separator = if command.starts_with("cargo ") {
@@ -102,13 +104,15 @@ impl Scenario {
         format!("{env_assignment} {command} {name} {separator}--exact --nocapture")
     }
 
-    /// Reports a hung seed and exits the process, because the seed's thread cannot be stopped.
+    /// Reports that the run with `seed` hangs. Then exits the process, because there is no other way to stop the run's
+    /// thread.
     pub(super) fn exit_on_hang(&self, seed: Seed) -> ! {
         write_stderr(&format!(
             "\nseed {seed} of {} does not end\nreplay: {}\n",
             self.name,
             self.replay_command(seed)
         ));
+        // This is the exit code of a failed Rust test.
         std::process::exit(101);
     }
 
@@ -128,7 +132,8 @@ impl Scenario {
         HEADING.call_once(|| write_stderr(&format!("\n{}\n", self.heading)));
     }
 
-    /// Reports the result of a seeded scenario, and then resumes the panic of its failure, if there is one.
+    /// Reports the result of a scenario that runs once per seed. If `failure` is `Some`, rethrows its panic afterward
+    /// to fail the test.
     pub(super) fn finish_seeds(&self, totals: &Totals, failure: Option<Failure>) {
         let runs = match totals.runs {
             1 => "1 run ".to_owned(),
@@ -143,7 +148,8 @@ impl Scenario {
         self.finish(&result, &work, &format!(": {totals}"), failure);
     }
 
-    /// Reports the result of an exhaustive search, and then resumes the panic of its failure, if there is one.
+    /// Reports the result of an exhaustive search. If `failure` is `Some`, rethrows its panic afterward to fail the
+    /// test.
     pub(super) fn finish_search(&self, explored: &Explored, failure: Option<Failure>) {
         let result = ShardResult {
             schedules: Some(explored.schedules),
@@ -152,6 +158,8 @@ impl Scenario {
         self.finish(&result, &explored.to_string(), "", failure);
     }
 
+    /// Builds the machine-readable result. A scenario's seeds can be split across machines, and a *shard* is the part
+    /// that one machine runs.
     fn result(&self, runs: u64, failure: Option<&Failure>) -> ShardResult {
         let to_json = |failure: &Failure| {
             let message = panics::message(&*failure.panic);
@@ -172,8 +180,9 @@ impl Scenario {
         }
     }
 
-    /// Prints the summary line and the failure. `work` describes how much was run, and is printed before the scenario's
-    /// name. `faults` lists the faults that had an effect, and is printed after the name.
+    /// Saves `result`, and prints the summary line and any failure. In the summary line, `work_summary` (such as the
+    /// number of runs) precedes the scenario's name. `fault_summary` follows the name, and lists the faults that had an
+    /// effect.
     fn finish(&self, result: &ShardResult, work: &str, faults: &str, failure: Option<Failure>) {
         if let Err(error) = result.append() {
             panic!("{error:#}");

@@ -7,23 +7,25 @@ use std::rc::Rc;
 use crate::generator::{Generator, Invocation, Next, Stagger, Turn};
 use crate::history::{Kind, Operation, Process};
 
-/// The operations of each client thread. All clones of a script share the same state.
+/// A fixed list of operations for each client thread. All clones of a script share the same state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Script(Rc<RefCell<State>>);
 
 #[derive(Debug, Default)]
 struct State {
+    /// The remaining operations of each thread.
     operations: Vec<VecDeque<Invocation>>,
-    /// Whether each thread waits for a call to `release_thread` before each operation. The exhaustive search uses this
-    /// to control when operations start.
+    /// Whether *manual release* is enabled, so that each operation waits for a call to `release_thread`. The exhaustive
+    /// search over event orders uses this mode to control when operations start.
     has_manual_release: bool,
-    /// The thread that was released to start its next operation.
+    /// The thread that `release_thread` has allowed to start its next operation.
     released_thread: Option<usize>,
     has_started: bool,
     is_finished: bool,
-    /// For each thread, whether it has no operation in progress.
+    /// For each thread, whether it is free. A thread is busy while it has an operation in progress.
     is_free: Vec<bool>,
-    /// The client entries added to the history since they were last taken.
+    /// The clients' invocations and completions since the last call to `take_new_entries`. They are collected only if
+    /// `has_manual_release` is set.
     new_entries: Vec<Operation>,
 }
 
@@ -49,8 +51,8 @@ impl Script {
         self.0.borrow_mut().has_manual_release = true;
     }
 
-    /// Returns a generator for the script's operations. Unless threads are released manually, the generator starts
-    /// `rate` operations per second.
+    /// Returns a generator for the script's operations. The generator starts `rate` operations per second. With manual
+    /// release, `rate` is ignored.
     pub(super) fn into_generator(self, rate: f64) -> Box<dyn Generator> {
         let has_manual_release = self.0.borrow().has_manual_release;
         if has_manual_release {
@@ -60,7 +62,7 @@ impl Script {
         }
     }
 
-    /// Allows an idle thread to start its next operation.
+    /// Allows a free thread to start its next operation.
     pub(super) fn release_thread(&self, thread: usize) {
         self.0.borrow_mut().released_thread = Some(thread);
     }
@@ -70,12 +72,12 @@ impl Script {
         self.0.borrow_mut().is_finished = true;
     }
 
-    /// Returns whether the main phase has started, which means that the nodes are set up and operations can begin.
+    /// Returns whether the nodes have been set up, so that operations can begin.
     pub(super) fn has_started(&self) -> bool {
         self.0.borrow().has_started
     }
 
-    /// Returns the threads that could begin their next operation.
+    /// Returns the threads that are free and have operations left.
     pub(super) fn ready_threads(&self) -> Vec<usize> {
         let state = self.0.borrow();
         let is_ready =
@@ -88,7 +90,7 @@ impl Script {
         self.0.borrow().operations.get(thread)?.front().cloned()
     }
 
-    /// Removes and returns the client history entries that were added since the last call.
+    /// Returns the clients' invocations and completions since the last call.
     pub(super) fn take_new_entries(&self) -> Vec<Operation> {
         std::mem::take(&mut self.0.borrow_mut().new_entries)
     }

@@ -1,13 +1,18 @@
 //! Runs a scenario (the body of a test) with many seeds.
 //!
-//! By default, a scenario runs with a small fixed range of seeds. `EDDY_SEED=7319` replays one seed, `EDDY_SEEDS=1000`
-//! runs 1,000 seeds, and `EDDY_SEEDS_PERCENT=33` runs a third of each scenario's default range. `EDDY_SHARD=3/16` runs
-//! shard 3 of 16, and `EDDY_RESULTS=FILE` appends the outcome of each scenario to `FILE` as a line of JSON. Seeds run
-//! in parallel on all cores. A failure is reported with its seed and a replay command.
+//! By default, a scenario runs with a small fixed range of seeds. The seeds run in parallel on all cores, and a failure
+//! is reported with its seed and a replay command. Environment variables change the defaults, as in these examples:
 //!
-//! A run is reproducible only if the seed is its sole source of randomness. Two common violations are `select!` without
-//! `biased;`, which uses a random generator that cannot be seeded, and iteration over a `HashMap`. To detect them,
-//! every failing run is replayed, and any difference is reported.
+//! - `EDDY_SEED=7319` replays one seed.
+//! - `EDDY_SEEDS=1000` runs 1,000 seeds.
+//! - `EDDY_SEEDS_PERCENT=33` runs a third of each scenario's default number of seeds.
+//! - `EDDY_SHARD=3/16` splits the seeds into 16 shards, and runs only shard 3.
+//! - `EDDY_RESULTS=FILE` appends the outcome of each scenario to `FILE` as a line of JSON.
+//!
+//! A scenario executes one or more simulated *runs* per seed. A run is reproducible only if the seed is its sole source
+//! of randomness. Two common mistakes add other randomness: iterating over a `HashMap`, and using `select!` without
+//! `biased;` (its random generator cannot be seeded). To detect such mistakes, every failing run is replayed, and any
+//! difference is reported.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -35,12 +40,13 @@ pub fn for_each_seed(scenario: impl Fn(Seed) + Sync) -> Totals {
     for_seeds(DEFAULT_SEEDS, scenario)
 }
 
-/// Like [`for_each_seed`], but with `count` seeds by default. Use it for long scenarios.
+/// Like [`for_each_seed`], but the default number of seeds is `count`. Use it to give a slow scenario fewer seeds.
 ///
 /// # Panics
 ///
 /// Panics if the scenario panics.
 pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
+    // `Scenario` identifies the current test, and reports its progress and its result.
     let reporter = Scenario::current();
     let seeds = match number_from_env("EDDY_SEED") {
         Some(seed) => vec![seed],
@@ -86,8 +92,8 @@ fn scale_seed_count(count: u64) -> u64 {
     }
 }
 
-/// Parses the reduction in `EDDY_SHRUNK`, if that variable is set. A reduction lists the parts of a failing run that
-/// remain after the run has been shrunk.
+/// Parses the reduction in `EDDY_SHRUNK`, if that variable is set. *Shrinking* removes parts of a failing run for as
+/// long as the run still fails. The resulting *reduction* lists the parts that remain.
 fn reduction_from_env() -> Option<Reduction> {
     let token = std::env::var("EDDY_SHRUNK").ok()?;
     assert!(
@@ -101,15 +107,18 @@ fn reduction_from_env() -> Option<Reduction> {
 /// A seed for which the scenario panicked.
 struct FailedSeed {
     seed: Seed,
+    /// Information about the runs that the scenario executed with this seed.
     record: SeedRecord,
     panic: Box<dyn Any + Send>,
 }
 
 impl FailedSeed {
-    /// Returns lines with the seed, its last run, the panic message and the replay command.
+    /// Returns the lines of a failure report. The headline gives the seed and describes the seed's last run. The panic
+    /// message and the replay command follow.
     fn describe(&self, replay_command: &str) -> Vec<String> {
         let (headline, message) = (format!("seed {}", self.seed), panics::message(&*self.panic));
         let mut lines = match &self.record.description {
+            // The panic message already starts with the headline, so do not repeat it.
             _ if message.starts_with(&headline) => Vec::new(),
             Some(description) => vec![format!("{headline}: {description}")],
             None => vec![headline],
@@ -119,8 +128,9 @@ impl FailedSeed {
         lines
     }
 
-    /// Checks that the seed's last run replays identically, and then shrinks that run. Returns the lines of a report,
-    /// or `None` if there is nothing to report.
+    /// Replays the last run that the scenario executed with this seed. If the replay is identical, shrinks the run.
+    /// Otherwise, reports the nondeterminism. Returns the lines to add to the failure report, or `None` if there is
+    /// nothing to add.
     fn investigate(&self, replay_command: &str, scenario: &impl Fn(Seed)) -> Option<Vec<String>> {
         let run_index = self.record.totals.runs.checked_sub(1)?;
         let scenario = || scenario(self.seed);
@@ -138,8 +148,8 @@ impl FailedSeed {
     }
 }
 
-/// Runs the seeds until one fails. Seeds start in order and always run to completion, so the lowest failing seed is the
-/// one reported.
+/// Runs the seeds in parallel until one fails. Returns the statistics of all runs, and the lowest failing seed, if any.
+/// No lower failing seed can be missed, because seeds start in order and every started seed runs to completion.
 fn run_seeds(
     seeds: &[u64],
     reporter: &Scenario,

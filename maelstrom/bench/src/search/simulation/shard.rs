@@ -1,8 +1,9 @@
 //! Splits seeds into shards, so that the work can be spread over several machines.
 //!
-//! `EDDY_SHARD=3/16` runs shard 3 of 16. A seed's shard depends only on the seed and the name of the scenario (the
-//! test), so every seed belongs to exactly one shard. The assignment is offset by a hash of the name, so that scenarios
-//! with few seeds do not all run on the first machine.
+//! For example, `EDDY_SHARD=3/16` runs shard 3 of 16. A *scenario* is a test that runs once per seed. Its seeds are
+//! assigned to the shards in round-robin order, so every seed belongs to exactly one shard. A hash of the scenario's
+//! name determines which shard gets seed 0. Without the hash, all scenarios with few seeds would run on the first
+//! machine.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -14,7 +15,7 @@ use glomers::stable_hash;
 use serde::{Serialize, Serializer};
 use serde_json::Value as Json;
 
-/// One of several equal subsets of the seeds.
+/// One of several equally sized subsets of the seeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
     /// The number of this shard, from 1 to `count`.
@@ -33,7 +34,7 @@ impl Shard {
     ///
     /// # Errors
     ///
-    /// Returns an error if `EDDY_SHARD` does not have the form `3/16`.
+    /// Returns an error if `EDDY_SHARD` is malformed. A valid value looks like `3/16`.
     pub fn try_from_env() -> Result<Shard, String> {
         match std::env::var("EDDY_SHARD") {
             Ok(text) if !text.is_empty() => {
@@ -53,7 +54,7 @@ impl Shard {
         self.count == 1
     }
 
-    /// Returns the maximum number of seeds that belong to one shard, out of `total` consecutive seeds.
+    /// Returns the size of the largest shard when `total` consecutive seeds are divided among the shards.
     pub fn share_of(self, total: u64) -> u64 {
         total.div_ceil(self.count)
     }
@@ -68,13 +69,14 @@ impl Shard {
         self.contains(stable_hash(scenario.as_bytes()) % self.count + seed % self.count)
     }
 
-    /// Returns the seeds below `count` that belong to this shard.
+    /// Returns the seeds in `0..count` that belong to this shard.
     pub(super) fn seeds(self, scenario: &str, count: u64) -> impl DoubleEndedIterator<Item = u64> {
         (0..count).filter(move |seed| self.has_seed(scenario, *seed))
     }
 }
 
-/// The result of running one shard of a scenario. Each result is one line in the input of `scripts/merge-seeds`.
+/// The result of running one shard of a scenario. Results are written one per line, and `scripts/merge-seeds` combines
+/// them.
 #[derive(Debug, Serialize)]
 pub struct ShardResult {
     /// The name of the scenario, which is the same on all machines.
@@ -86,11 +88,12 @@ pub struct ShardResult {
     /// The number of schedules (orders of events) that were tried, if the scenario is an exhaustive search.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schedules: Option<u64>,
-    /// The virtual time of all runs, in seconds.
+    /// The total virtual time of all runs, in seconds.
     pub virtual_s: f64,
     /// The wall-clock time that the shard took, in seconds.
     pub wall_s: f64,
-    /// The `seed`, `message` and `replay` command of the first failure.
+    /// The first failure, if any, as an object with the keys `seed`, `message` and `replay` (the command that replays
+    /// the run).
     pub failure: Option<Json>,
 }
 

@@ -1,19 +1,21 @@
 //! Shrinks a failing run to the smallest run that fails in the same way.
 //!
-//! The search first tries a run with only the operations and faults that demonstrate the failure. It then replays the
-//! failing run with fewer faults, nodes, clients, operations and message faults, and with a shorter time limit. Any run
-//! that still fails is reduced further. Lists are reduced with [`delta_debug`]. The search is deterministic. It ends
-//! when no smaller run fails, or when its budget is exhausted.
+//! The search replays the run with various *reductions*. A reduction lists the parts of the run to keep. The first
+//! attempt keeps only the operations and faults that demonstrate the failure. Later attempts remove faults, nodes,
+//! clients and operations, deliver messages that faults had affected, or shorten the time limit. Any run that still
+//! fails is reduced further. Lists, such as the list of operations, are reduced with [`delta_debug`]. The search is
+//! deterministic. It ends when no smaller run fails, or when its budget is exhausted.
 //!
-//! The attack of the adversary (a nemesis that injects targeted faults in rounds) is reduced [by
-//! sampling](super::smaller_attack) instead.
+//! A run may also include the *adversary*, a nemesis that injects targeted faults. Its faults are reduced by [random
+//! sampling](super::smaller_attack) instead of delta debugging.
 //!
-//! A smaller run must show the same failure. It must also be a fair test that correct nodes can pass, so the recovery
-//! period and the final phase are never shortened. Finally, the smaller run's failure must not depend on a fault kind
-//! that played no part in the original failure.
+//! A smaller run is accepted only if it meets three conditions. First, it must show the same failure. Second, it must
+//! be a fair test that correct nodes can pass, so the search never shortens the recovery period or the final reads that
+//! follow it. Third, its failure must not depend on a new kind of fault, one that played no part in the original
+//! failure.
 //!
-//! The search works with any [function that replays a run with a reduction](Replay). A reduction lists the parts of the
-//! run to keep. If a test builds its run inside a closure, module [`closure`] provides the replay function.
+//! The search executes each reduction through a [replay function](Replay). For a test that builds its run inside a
+//! closure, module [`closure`] provides that function.
 
 mod search;
 
@@ -24,11 +26,11 @@ use super::reduction::Reduction;
 use super::{Run, closure};
 pub use search::{Shrunk, shrink_replays};
 
-/// The default search budget, in multiples of the failing run's cost. The cost of a run is its number of messages and
-/// operations. `EDDY_SHRINK` overrides it.
+/// The default search budget, in multiples of the failing run's cost. The cost of a run is its number of messages plus
+/// its number of operations. The environment variable `EDDY_SHRINK` overrides this default.
 const DEFAULT_BUDGET: u64 = 60;
 
-/// A function that executes a deterministic run with a reduction.
+/// A function that applies a reduction to a deterministic run, and executes the reduced run.
 pub type Replay<'a> = &'a dyn Fn(&Reduction) -> Result<Run>;
 
 /// Returns the search budget from `EDDY_SHRINK`, in multiples of the failing run's cost. A budget of 0 disables
@@ -41,9 +43,13 @@ pub fn shrink_budget() -> Result<u64, String> {
     Ok(super::seeds::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
 }
 
-/// Shrinks the failing run of a scenario (the body of a test), explains the result, and stores it under
-/// `EDDY_REPORT_DIR` (default: `store`). `replay_command` replays the original run. Returns the lines of a report, or
-/// `None` if the scenario failed for a reason other than the run's verdict, or if the budget is 0.
+/// Shrinks a failing run. Then explains the smallest run and stores it under `EDDY_REPORT_DIR` (default: `store`).
+/// Returns the lines of a report.
+///
+/// `scenario` is the body of a test. It may execute several runs, and `run_index` identifies the run that failed.
+/// `replay_command` is the shell command that replays the original run.
+///
+/// Returns `None` if the budget is 0, or if the run is valid and the test failed for some other reason.
 pub(super) fn shrink_and_report(
     run_index: u64,
     budget: u64,
@@ -74,8 +80,8 @@ pub(super) fn shrink_and_report(
     Some(lines)
 }
 
-/// Replays a failing run with more and more parts removed. Returns the smallest run that still fails in the same way,
-/// with all its messages recorded. Returns `None` if the original run is valid, or if `budget` is 0.
+/// Replays a failing run with more and more parts removed. Returns the smallest run that still fails in the same way.
+/// All messages of that run are recorded. Returns `None` if the original run is valid, or if `budget` is 0.
 ///
 /// The total cost of the replays, counted in messages and operations, is at most `budget` times the cost of the
 /// original run. `simulate` must produce the same run on every call.
@@ -98,6 +104,7 @@ pub(super) fn shrink_and_report(
 ///     Simulation::new(1).nodes(3, |_: &glomers::Context| Wrong).run(load)
 /// };
 /// let smallest = shrink(60, simulate).expect("the run is not valid");
+/// // `story` lists the events that led to the failure.
 /// assert_eq!(story(&smallest).len(), 1);
 /// ```
 pub fn shrink(budget: u64, simulate: impl Fn() -> Run) -> Option<Run> {
@@ -105,9 +112,9 @@ pub fn shrink(budget: u64, simulate: impl Fn() -> Run) -> Option<Run> {
     Some(smallest_run)
 }
 
-/// Shrinks a run as [`shrink`] does, and applies the same reduction to `simulate_other`, which runs a different node
-/// implementation. Returns the smallest run of `simulate`, followed by the reduced run of `simulate_other`. Callers use
-/// this function to check that correct nodes still pass the reduced test.
+/// Shrinks a run as [`shrink`] does, and then applies the same reduction to `simulate_reference`, which runs a correct
+/// node implementation. Returns the smallest run of `simulate`, followed by the reduced run of `simulate_reference`.
+/// Callers use the second run to check that correct nodes still pass the reduced test.
 #[doc(hidden)]
 pub fn shrink_with_reference(
     budget: u64,

@@ -1,12 +1,13 @@
-//! Generates smaller versions of an adversary's attack for the shrinker to try.
+//! Generates smaller versions of an adversary's attack. The *shrinker* tries them in its search for a smaller run that
+//! still shows the same failure.
 //!
-//! The adversary is a nemesis that attacks the cluster in rounds. Each round consists of *moves*, such as injecting a
-//! fault or sending a request. The shrinker searches for a smaller run that fails in the same way.
+//! The *adversary* is a nemesis that attacks the cluster in rounds. Each round consists of *moves*, such as injecting a
+//! fault or sending a request.
 //!
-//! With random election timeouts, removing one of the adversary's moves changes everything that follows, so a smaller
-//! attack reproduces the failure only with some probability. Delta debugging would discard such an attack after one
-//! trial. Instead, the shrinker repeatedly samples a smaller attack along with new randomness for the nodes, and
-//! continues from any sample that fails.
+//! Election timeouts are random, so removing one move changes everything that follows. A smaller attack therefore
+//! reproduces the failure only with some probability. Delta debugging would discard such an attack after one
+//! unsuccessful trial. Instead, the shrinker repeatedly samples a smaller attack and gives the nodes new random
+//! numbers. Whenever a sample reproduces the failure, the shrinker continues from that sample.
 
 use std::collections::BTreeSet;
 
@@ -18,25 +19,25 @@ use crate::decisions::Kept;
 use crate::nemesis::{Move, MoveId};
 use crate::seed::ChaCha8Rng;
 
-/// The maximum length of a sampled window of consecutive rounds. The longest known attack, Figure 8 of the Raft paper,
-/// needs five rounds.
+/// The maximum number of rounds in a window. A *window* is a random range of consecutive rounds near the failure. The
+/// longest known attack, Figure 8 of the Raft paper, needs five rounds.
 const WINDOW_MAX: usize = 7;
 
 /// The moves that the adversary made in a failing run.
 #[derive(Clone, Debug)]
 pub(super) struct RecordedAttack {
     moves: BTreeSet<MoveId>,
-    /// The moves that sent the witnesses, which are the operations that demonstrate the failure.
+    /// The moves that sent a witness. A *witness* is a client operation that demonstrates the failure.
     witnesses: BTreeSet<MoveId>,
-    /// All moves that sent an operation, whether or not it is a witness.
+    /// All moves that sent a client operation. This is a superset of `witnesses`.
     request_moves: BTreeSet<MoveId>,
-    /// The round in which the last witness completed. Witnesses among the final operations, which run after the attack,
-    /// are ignored.
+    /// The round in which the last witness completed. This ignores the workload's final operations, because they run
+    /// after the attack has ended.
     failure_round: u64,
 }
 
 impl RecordedAttack {
-    /// Returns the attack of a run, or `None` if it had no adversary. `entries` holds the indices of the history
+    /// Returns the attack of a run, or `None` if the run had no adversary. `entries` holds the indices of the history
     /// entries that demonstrate the failure.
     pub fn of(run: &Run, entries: &[usize]) -> Option<RecordedAttack> {
         let (history, moves) = (run.history(), &run.outcome.moves);
@@ -72,8 +73,8 @@ impl RecordedAttack {
         self.select_moves(|_| true)
     }
 
-    /// Returns the moves up to `extra_rounds` rounds after the failure. A replay with these moves matches the original
-    /// run up to that point.
+    /// Returns all moves from the start of the attack through round `failure_round + extra_rounds`. A replay with these
+    /// moves matches the original run until the end of that round.
     pub fn moves_until_failure(&self, extra_rounds: u64) -> Kept {
         self.select_moves(|id| id.round() <= self.failure_round + extra_rounds)
     }
@@ -81,8 +82,11 @@ impl RecordedAttack {
     /// Returns a random subset of the moves.
     pub fn sample_moves(&self, rng: &mut ChaCha8Rng) -> Kept {
         let rounds: BTreeSet<u64> = self.moves.iter().map(|id| id.round()).collect();
+        // Round 0 prepares the attack, so it is always kept.
         let rounds: Vec<u64> = rounds.into_iter().filter(|round| *round > 0).collect();
         let exceeds_window = rounds.len() > WINDOW_MAX;
+        // Keep a window of rounds, all rounds but one, or all rounds. A window is the most likely choice for a long
+        // attack.
         let kept_rounds = match rng.random_range(0..10) {
             ..6 if exceeds_window => self.sample_window(&rounds, rng),
             0 => self.sample_window(&rounds, rng),
@@ -96,6 +100,7 @@ impl RecordedAttack {
             }
             _ => rounds.clone(),
         };
+        // Also omit a fraction of the individual moves. The fraction tends to be larger if all rounds are kept.
         let fraction = if kept_rounds.len() < rounds.len() {
             [0.0, 0.0, 0.3].choose(rng)
         } else {
@@ -121,7 +126,8 @@ impl RecordedAttack {
         rounds[end.saturating_sub(length)..end].to_vec()
     }
 
-    /// Samples a fraction of the optional moves. A move is optional unless it starts a round or sends a witness.
+    /// Selects each optional move with probability `fraction`. A move is *optional* if it neither starts a round nor
+    /// sends a witness.
     fn sample_optional_moves(&self, fraction: f64, rng: &mut ChaCha8Rng) -> BTreeSet<MoveId> {
         self.optional_moves()
             .filter(|_| rng.random_bool(fraction))

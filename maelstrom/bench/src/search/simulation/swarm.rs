@@ -1,9 +1,12 @@
-//! Swarm testing: runs whose configuration is sampled from the seed.
+//! Swarm testing, in which each run has a random configuration that is derived from its seed.
 //!
-//! A handwritten scenario tests only what its author thought of. A swarm samples the cluster size, the load, the
-//! network, and a *subset* of the faults, because a fault that is always present can mask bugs that occur only in its
-//! absence (Groce et al., "Swarm Testing", ISSTA 2012). Messages arrive independently and in any order, and an outage
+//! A handwritten scenario tests only what its author thought of. A swarm instead samples the cluster size, the load,
+//! the network and the faults. Each run gets only a *subset* of the faults, because some bugs appear only when a
+//! certain fault is absent (Groce et al., "Swarm Testing", ISSTA 2012). Messages can arrive in any order, and an outage
 //! can be as short as one network delay.
+//!
+//! Some runs can use the *adversary*, a nemesis that attacks the cluster in rounds. Each round combines targeted faults
+//! with the adversary's own requests.
 //!
 //! ```no_run
 //! # use eddy_bench::workload::GSet;
@@ -41,19 +44,18 @@ use crate::workload::{AnyWorkload, Workload};
 /// If a fault kind was sampled at least this many times but had no effect in any run, [`Swarm::for_each`] panics.
 const MIN_SAMPLES_FOR_EFFECT_CHECK: usize = 5;
 
-/// The candidate cluster sizes for runs with the adversary, which attacks the cluster in rounds of targeted faults and
-/// requests. A size's weight is the number of times it is listed. Three nodes reach rare states with the fewest
-/// messages, but some bugs need five. The size that was sampled from the swarm's node range is also a candidate, with
-/// weight one.
+/// The cluster sizes for runs with the adversary. Each run picks one entry at random, so a repeated size is more
+/// likely. Three nodes reach rare states with the fewest messages, but some bugs need five nodes. The run's originally
+/// sampled size counts as one more entry.
 const ADVERSARY_CLUSTER_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
 
-/// The maximum mean latency in runs with the adversary. With higher latency, a round of the attack would end before its
-/// messages take effect.
+/// The upper limit on the mean latency in runs with the adversary. With a higher latency, a round of the attack would
+/// end before its messages took effect.
 const ADVERSARY_LATENCY_MAX: Duration = ms(25);
 
-/// The probability that the adversary, if present, is the only client. The workload's own writes tend to overwrite the
-/// evidence of rare bugs. The remaining runs still include the workload, because the adversary does not use every kind
-/// of operation.
+/// In a run with the adversary, this is the probability that the workload's clients send no requests. Their writes tend
+/// to overwrite the evidence of rare bugs. Some runs still need those clients, because the adversary does not use every
+/// kind of operation.
 const ADVERSARY_ONLY_PROBABILITY: f64 = 0.8;
 
 /// The ranges from which configurations are sampled.
@@ -118,8 +120,8 @@ impl Swarm {
         }
     }
 
-    /// Sets the length of the main phase, in which clients generate operations, and of the fault-free period at its
-    /// end.
+    /// Sets the length of the main phase, in which clients generate operations. `fault_free_tail` is the length of the
+    /// fault-free period at the end of that phase.
     pub fn time_limit(self, time_limit: Duration, fault_free_tail: Duration) -> Swarm {
         let load = self.load.time_limit(time_limit);
         let load = load.fault_free_tail(fault_free_tail);
@@ -132,9 +134,10 @@ impl Swarm {
         self
     }
 
-    /// Sets the fraction of configurations, from 0 to 1, that use the [`Adversary`] instead of random partitions, loss,
-    /// delays and kills. The adversary kills nodes only if kills are not [excluded](Swarm::without). Most of these
-    /// configurations have three or five nodes, low latency, and no requests other than the adversary's.
+    /// Sets the fraction of configurations that use the [`Adversary`], from 0 to 1. The adversary replaces the random
+    /// partitions, loss, delays and kills. It never kills nodes if kills are [excluded](Swarm::without). Most
+    /// configurations with the adversary have three or five nodes and low latency, and the adversary is usually their
+    /// only client.
     ///
     /// # Panics
     ///
@@ -198,7 +201,8 @@ impl Swarm {
         let nodes = *sizes.choose(rng).expect("the sampled size is in range");
         let client_count = nodes * config.clients_per_node();
         let mut load = config.load.concurrency(client_count);
-        // The list is empty if the workload has no request that the adversary could send for this read.
+        // `probe` returns the operations with which the adversary would read key 0. If the workload defines none, the
+        // adversary cannot act as a client, so the workload's clients must stay active.
         let probe = load.workload.probe(Access::Read(0), "n0", &load.settings);
         if !probe.is_empty() && rng.random_bool(ADVERSARY_ONLY_PROBABILITY) {
             load = load.rate(0.0).fault_free_tail(Duration::ZERO);
@@ -223,8 +227,8 @@ impl Swarm {
         }
     }
 
-    /// Runs a scenario (the body of a test) with the configuration of each seed. `seeds` is the number of seeds, which
-    /// `EDDY_SEEDS` overrides.
+    /// Runs a scenario (the body of a test) once per seed, with the configuration that is sampled from that seed.
+    /// `seeds` is the number of seeds. The environment variable `EDDY_SEEDS` overrides it.
     ///
     /// # Panics
     ///
@@ -343,7 +347,8 @@ impl Configuration {
         self.load.clone()
     }
 
-    /// Returns `load` with this configuration's concurrency, rate, time limit and fault-free tail.
+    /// Copies this configuration's concurrency, rate, time limit and final fault-free period into `load`, and returns
+    /// the result.
     pub fn load_like(&self, mut load: Load) -> Load {
         load.concurrency = self.load.concurrency;
         load.fault_free_tail(self.load.fault_free_tail)
@@ -351,7 +356,7 @@ impl Configuration {
             .time_limit(self.load.settings.time_limit)
     }
 
-    /// Returns a random number generator for any other choices that the scenario makes.
+    /// Returns a random number generator that the scenario can use for its own random choices.
     pub fn rng(&self) -> ChaCha8Rng {
         self.seed.stream("scenario")
     }

@@ -1,5 +1,5 @@
-//! Totals over the runs of one scenario (the body of a test that runs with many seeds): how much was simulated, and
-//! which faults had an effect.
+//! Adds up statistics over the runs of one scenario: how much time was simulated, and how many faults had an effect. A
+//! *scenario* is the body of a test, which is run once per seed.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -14,7 +14,7 @@ use crate::seed::Seed;
 pub struct Totals {
     /// The number of runs.
     pub runs: u64,
-    /// The total virtual time.
+    /// The total simulated time.
     pub virtual_time: Duration,
     /// The number of messages dropped by partitions.
     pub dropped: u64,
@@ -22,17 +22,17 @@ pub struct Totals {
     pub lost: u64,
     /// The number of messages delivered twice.
     pub duplicated: u64,
-    /// The number of messages held back or slowed down.
+    /// The number of messages delayed by a fault.
     pub delayed: u64,
     /// The number of times a node was killed.
     pub kills: u64,
     /// The number of times a node was paused.
     pub pauses: u64,
-    /// The number of wall-clock changes.
+    /// The number of times a fault made wall clocks jump.
     pub clock_bumps: u64,
 }
 
-/// A record of the runs that the current thread has executed for its current seed.
+/// Information about the runs that this thread has executed with its current seed.
 #[derive(Default)]
 pub(super) struct SeedRecord {
     pub(super) totals: Totals,
@@ -46,8 +46,9 @@ thread_local! {
     static SEED_RECORD: RefCell<SeedRecord> = RefCell::default();
 }
 
-/// Saves the description of a run that is starting on this thread, for use in a failure report. If a single seed is
-/// being replayed, also prints the description.
+/// Saves the description of a run that is starting on this thread, so that a failure report can include it. If
+/// `EDDY_SEED` selects a single seed, also prints the description. Nothing is printed while the shrinker, which
+/// minimizes a failing run, is replaying the scenario (`is_probing`).
 pub(super) fn record_run_start(seed: Seed, description: &str) {
     if std::env::var_os("EDDY_SEED").is_some() && !super::closure::is_probing() {
         eprintln!("seed {seed}: {description}");
@@ -84,7 +85,7 @@ impl Totals {
             delayed: fault_counts.delayed,
             kills: run.kills() as u64,
             pauses: run.pauses() as u64,
-            // Divide by two, because the history has two entries for each clock change.
+            // Each clock jump has two history entries: an invocation and a completion.
             clock_bumps: clock_entries.count() as u64 / 2,
         }
     }

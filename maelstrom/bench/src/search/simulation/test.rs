@@ -1,4 +1,4 @@
-//! The methods that are specific to [`Test`]: configuring the load and running real processes.
+//! The builder methods that [`Test`] has but `Simulation` lacks. They configure the load and run real processes.
 
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -14,8 +14,10 @@ use crate::workload::{AnyWorkload, Settings, Workload};
 const DEFAULT_NODE_COUNT: usize = 5;
 
 impl Test {
-    /// Creates a test with default settings. The caller only has to add a node implementation. The defaults are five
-    /// nodes, `n0` to `n4`, with one client each, 10 operations per second for 10 s, no latency, no faults, and seed 0.
+    /// Creates a test with default settings. The caller only has to add a node implementation.
+    ///
+    /// By default, there are five nodes, `n0` to `n4`, with one client each. The clients invoke a total of 10
+    /// operations per second for 10 s. There is no latency, there are no faults, and the seed is 0.
     pub fn new(workload: impl Workload + 'static) -> Test {
         Builder::with_load(Load::of(workload)).node_count(DEFAULT_NODE_COUNT)
     }
@@ -61,14 +63,14 @@ impl Test {
         self.map_load(|load| load.concurrency(concurrency))
     }
 
-    /// Executes the run and checks it. If the nodes are processes, their stderr is kept until the run ends. If the run
-    /// aborts, the failure includes the last lines of that output.
+    /// Runs the test and checks its history. If the nodes are processes, their stderr output is kept until the run
+    /// ends. If the run aborts, the description of the failure includes the last lines of that output.
     ///
     /// # Errors
     ///
-    /// Returns an error if the test has no nodes, the workload cannot run with these settings, the program cannot be
-    /// started, or real processes are combined with a fault script or outages, both of which need virtual time. A run
-    /// that aborts later is not an error: see [`Run::failure`].
+    /// Returns an error if the test has no nodes, if the workload cannot run with these settings, or if the program
+    /// cannot be started. Combining real processes with a fault script or an outage is also an error, because scripts
+    /// and outages need virtual time. A run that aborts after it has started is not an error: see [`Run::failure`].
     pub fn run(mut self) -> Result<Run> {
         let load = self.load.clone();
         self.validate(&load)?;
@@ -97,7 +99,7 @@ impl Test {
         (self.load.workload.clone(), self.settings(&self.load))
     }
 
-    /// Executes the run and records all messages and node states, so that the run can be visualized.
+    /// Runs the test and records all messages and node states, so that the run can be visualized.
     ///
     /// # Errors
     ///

@@ -1,10 +1,10 @@
-//! A watchdog that detects when a test's run with one seed never finishes.
+//! A watchdog that detects a hung test. It watches the test separately for each seed.
 //!
-//! The simulated host detects a node that spins or never yields. The watchdog catches other hangs, such as test code
-//! that waits for an event that never happens.
+//! The simulator itself detects a node that spins or never yields. The watchdog catches other hangs. For example, the
+//! test's own code may wait for an event that never happens.
 //!
-//! The watchdog counts its periodic checks instead of reading a clock, so that a suspended process is not mistaken for
-//! a hung one.
+//! The watchdog measures time by counting its periodic checks instead of reading a clock. A clock keeps running while
+//! the process is suspended, which would make a healthy test look hung.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
@@ -13,23 +13,24 @@ use std::time::Duration;
 /// The interval between checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The number of checks after which a seed is considered stuck. This amounts to ten minutes, whereas a seed normally
-/// takes a few seconds.
+/// The number of checks after which a test is considered stuck. The checks add up to ten minutes, whereas a test
+/// normally takes a few seconds per seed.
 const MAX_CHECKS: u32 = 120;
 
-/// Calls `work`. If `work` seems stuck, calls `on_hang` on another thread.
+/// Calls `work` and returns its result. If `work` is still running after `MAX_CHECKS` checks, calls `on_hang` on
+/// another thread.
 pub(super) fn watch<T>(work: impl FnOnce() -> T, on_hang: impl FnOnce() + Send) -> T {
     let (done_sender, done_receiver) = channel();
     thread::scope(|scope| {
         scope.spawn(move || is_stuck(&done_receiver, CHECK_INTERVAL).then(on_hang));
-        // Dropping the sender ends the watch, even if `work` panics.
+        // The sender is dropped when `work` returns or panics, which stops the watchdog thread.
         let _done_sender = done_sender;
         work()
     })
 }
 
-/// Waits until the sender of `done_receiver` is dropped. Gives up and returns `true` if the sender still exists after
-/// [`MAX_CHECKS`] checks.
+/// Waits for the channel's sender to be dropped, which signals that the work is done. Returns `false` as soon as that
+/// happens, or `true` if it has not happened after [`MAX_CHECKS`] checks.
 fn is_stuck(done_receiver: &Receiver<()>, interval: Duration) -> bool {
     (0..=MAX_CHECKS).all(|_| done_receiver.recv_timeout(interval) == Err(RecvTimeoutError::Timeout))
 }

@@ -1,5 +1,5 @@
-//! Tests that the adversary drives flawed Raft implementations into non-linearizable histories, and that a correct
-//! implementation passes. The adversary is a nemesis that attacks the cluster with targeted faults and requests.
+//! Tests of the adversary, a nemesis that attacks the cluster with targeted faults and requests. Under attack, each
+//! flawed Raft implementation must produce a non-linearizable history, and the correct implementation must pass.
 
 mod raft;
 
@@ -17,6 +17,8 @@ use glomers::Context;
 use self::raft::{Flaw, Raft};
 
 fn run_with_adversary(seed: u64, flaw: Option<Flaw>) -> Run {
+    // A `Swarm` generates a random test configuration from a seed. Here, every configuration uses the adversary and no
+    // other faults, and has no fault-free period at the end.
     let swarm = Swarm::of(LinKv)
         .nodes(3..=5)
         .clients_per_node(2..=2)
@@ -31,7 +33,8 @@ fn run_with_adversary(seed: u64, flaw: Option<Flaw>) -> Run {
         .run(config.load())
 }
 
-/// Returns the first seed whose history is not linearizable. The rarest flaw appears in about one seed in twenty.
+/// Returns the first seed that produces a non-linearizable history, and panics if there is none. Even the most elusive
+/// flaw shows up in about 5% of runs, so 150 seeds are enough.
 fn first_failing_seed(flaw: Flaw) -> u64 {
     let fails = |seed: &u64| {
         let run = run_with_adversary(*seed, Some(flaw));
@@ -93,6 +96,7 @@ fn correct_raft_stays_linearizable_across_leader_changes() {
 #[test]
 fn failure_shrinks_to_a_few_operations() {
     let seed = first_failing_seed(Flaw::VotesByLength);
+    // Shrinking may cost at most 10 times as much as the original run.
     let smallest_run = shrink(10, || run_with_adversary(seed, Some(Flaw::VotesByLength))).unwrap();
     assert!(
         smallest_run.operations() <= 12,
@@ -117,6 +121,7 @@ fn attack_is_deterministic_and_never_duplicates_messages() {
     let mut arrivals = events.filter(|event| event.kind == EventKind::Receive);
     let mut seen_ids = BTreeSet::new();
     assert!(arrivals.all(|event| seen_ids.insert(event.message.id)));
+    // The adversary sometimes drops messages and delivers them later. Its history entry then says how late they were.
     let is_late = |text: &str| text.ends_with("s late.");
     assert!(
         adversary_moves(run.history())
@@ -126,7 +131,8 @@ fn attack_is_deterministic_and_never_duplicates_messages() {
     assert!(run.history().iter().any(|op| op.kind == Kind::Ok));
 }
 
-/// In a stall, the adversary holds back messages for a while. The history records both its start and its end.
+/// In a *stall*, the adversary holds back all messages for a while. The history gets one entry when a stall starts, and
+/// another when the held messages are delivered.
 #[test]
 fn every_stall_delivers_its_held_messages() {
     let mut total_stalls = 0;

@@ -1,4 +1,4 @@
-//! An in-memory Raft implementation, either correct or with one flaw.
+//! An in-memory key-value store for tests, replicated with Raft. It can be given one deliberate bug, a `Flaw`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,14 +11,15 @@ const BATCH_MAX: usize = 50;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
-    /// The leader answers reads from its own state.
+    /// The leader answers reads from its own state, without confirming that it is still the leader.
     LocalRead,
-    /// The leader answers reads locally, within a lease that wrongly starts when an acknowledgment arrives, not when
-    /// the heartbeat was sent.
+    /// The leader answers reads from its own state while it holds a lease. The lease lasts too long, because it starts
+    /// when a heartbeat is acknowledged instead of when the heartbeat is sent.
     Lease,
-    /// The leader matches a waiting client to a log entry by index only, ignoring the term.
+    /// The leader acknowledges a client's write even if a later leader has replaced the write's log entry. The first
+    /// leader matches the entry to the client by index only, and ignores the term.
     ReplacedEntry,
-    /// A follower forwards a request again if the reply is late.
+    /// If the leader's reply is late, a follower forwards the client's request again, so the request can run twice.
     ForwardsAgain,
     /// Voters do not compare logs.
     VotesForAnyLog,
@@ -32,9 +33,9 @@ pub enum Flaw {
     CommitsOldTerm,
     /// A follower truncates its log even without a conflict.
     AlwaysTruncates,
-    /// A follower does not compare the term of the previous entry.
+    /// A follower accepts entries without checking the term of the entry that precedes them.
     IgnoresPreviousTerm,
-    /// A follower accepts entries from a leader of an earlier term.
+    /// A follower accepts entries from a deposed leader, whose term is older than the follower's.
     AcceptsOldLeader,
 }
 
@@ -59,10 +60,12 @@ pub enum Message {
     Vote {
         last: (u64, usize),
     },
+    /// The reply to `Vote`.
     Voted {
         granted: bool,
     },
     Append(Append),
+    /// The reply to `Append`. The leader should continue with the entries after `index`.
     Appended {
         success: bool,
         index: usize,
@@ -102,16 +105,21 @@ struct State {
     voted_for: Option<String>,
     leader: Option<String>,
     votes: BTreeSet<String>,
-    /// When the next heartbeat (for a leader) or election (for other roles) is due. `None` means immediately.
+    /// The time of this node's next heartbeat if it is the leader, and of its next election otherwise. `None` means
+    /// immediately.
     deadline: Option<Instant>,
     log: Vec<Entry>,
     commit_index: usize,
     last_applied: usize,
     registers: BTreeMap<u64, u64>,
-    /// The term and the waiting client of each proposed entry, by log index.
+    /// The clients that wait for a log entry to be applied, keyed by the entry's index. Each value holds the term in
+    /// which the entry was proposed, and the channel for the reply.
     waiting_clients: BTreeMap<usize, (u64, oneshot::Sender<Result<Value>>)>,
+    /// For each follower, the zero-based position in `log` of the next entry to send. This is one less than the paper's
+    /// `nextIndex`.
     next_index: BTreeMap<String, usize>,
     match_index: BTreeMap<String, usize>,
+    /// When each follower last replied to an `Append`.
     acknowledged_at: BTreeMap<String, Instant>,
 }
 
@@ -125,6 +133,7 @@ impl Raft {
         }))
     }
 
+    /// Handles a client's operation. A leader proposes the operation, and any other node forwards it to the leader.
     async fn serve(&self, operation: Operation, cx: &Context) -> Result<Value> {
         if self.0.borrow().role == Role::Leader {
             let reply_receiver = self.0.borrow_mut().propose(operation, cx);
@@ -136,6 +145,7 @@ impl Raft {
         let reply_timeout = Duration::from_millis(if forwards_again { 300 } else { 30_000 });
         for attempt in 0..if forwards_again { 5 } else { 1 } {
             let leader = self.0.borrow().leader.clone();
+            // Forward only requests that come directly from a client. Client names start with `c`.
             let Some(leader) = leader.filter(|_| cx.sender().starts_with('c')) else {
                 if attempt == 0 {
                     return Err(Error::new(ErrorCode::TemporarilyUnavailable, "no leader"));
@@ -270,6 +280,8 @@ impl State {
 
     fn may_read_locally(&self, cx: &Context) -> bool {
         let times = self.acknowledged_at.values();
+        // The lease needs a majority to have replied within the last 350 ms, which is less than the shortest election
+        // timeout.
         let recent_acks = times.filter(|ack_time| ack_time.elapsed() < Duration::from_millis(350));
         let has_lease = 2 * (1 + recent_acks.count()) > cx.nodes().len()
             && self.term_at(self.commit_index) == self.term;
@@ -380,6 +392,7 @@ impl State {
         let mut lengths =
             Vec::from_iter(self.match_index.values().copied().chain([self.log.len()]));
         lengths.sort_unstable();
+        // The length of the longest log prefix that a majority of the nodes has stored.
         let quorum_length = lengths[(lengths.len() - 1) / 2].min(self.log.len());
         if self.term_at(quorum_length) == self.term || self.has_flaw(Flaw::CommitsOldTerm) {
             self.commit_index = self.commit_index.max(quorum_length);

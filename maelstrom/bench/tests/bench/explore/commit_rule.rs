@@ -1,12 +1,13 @@
-//! A replicated log with an optimization: while the leader has only one in-sync follower, that follower commits entries
-//! as soon as it receives them.
+//! Tests that exhaustive search finds a premature commit in a replicated log. The log has an optimization: while the
+//! leader has only one follower, that follower commits each entry on receipt.
 //!
-//! The follower must commit only the entry that it receives, not its whole log. Suppose that the leader sends entry A,
-//! a new member joins, and the leader sends entry B. If B reaches the follower before A, committing the whole log on
-//! receipt of A also commits B, which the new member has not stored yet.
+//! The follower must commit only the entry that it receives. The buggy version commits its whole log. Suppose that the
+//! leader sends entry A, a new member joins, and the leader sends entry B. If B reaches the follower first, the buggy
+//! follower commits both entries when A arrives, although the new member has not stored B yet.
 //!
-//! The cluster is as small as the bug allows: n0 is the leader, n1 is the follower, and n2 joins later. The leader
-//! answers every `send` with an indefinite error, without waiting for replication.
+//! The cluster is the smallest that can show the bug. Node n0 is the leader, and n1 is the follower. Node n2 joins
+//! later, and then takes over as leader. Node n0 does not wait for replication, and answers every `send` with an
+//! indefinite error.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +24,7 @@ use super::assert_found;
 /// A node's log: the message at each offset.
 type Journal = BTreeMap<usize, Value>;
 
-/// The offsets and messages of a poll, by key.
+/// The result of a poll: for each key, a list of `(offset, message)` pairs.
 type PolledMessages = BTreeMap<String, Vec<(usize, Value)>>;
 
 #[derive(Serialize, Deserialize)]
@@ -43,7 +44,7 @@ enum Request {
     },
     /// A request from n2 for all current and future entries.
     Join {},
-    /// A notice that n2 has stored every entry from before it joined.
+    /// Tells the leader that n2 has stored all entries that existed when n2 joined.
     Joined {},
 }
 
@@ -57,12 +58,15 @@ enum Reply {
 }
 
 struct Broker {
+    /// Whether this node has the bug.
     commits_whole_log: bool,
     journal: RefCell<Journal>,
+    /// The offsets of the log entries that this node has committed.
     committed_offsets: RefCell<BTreeSet<usize>>,
+    /// Whether n2 has asked to join. Only the leader sets this flag.
     has_joined: Cell<bool>,
-    /// Whether n2 has every entry that may be committed, and can therefore take over as leader. This flag simulates a
-    /// record in a linearizable store.
+    /// Whether n2 has every entry that may be committed, and can therefore take over as leader. All nodes share this
+    /// flag, as if it were kept in a linearizable store.
     is_in_sync: Rc<Cell<bool>>,
 }
 
@@ -71,7 +75,7 @@ impl Broker {
         let offset = self.journal.borrow().len();
         let nodes = cx.nodes();
         if *cx.id() == *nodes[2] {
-            // An in-sync member takes over and assigns offsets on its own.
+            // Once n2 is in sync, it takes over as leader and assigns offsets on its own.
             return if self.is_in_sync.get() {
                 Ok(Reply::SendOk { offset })
             } else {

@@ -1,8 +1,11 @@
-//! Figure 8 of the Raft paper (Ongaro and Ousterhout, 2014). A leader must not commit an entry from an earlier term by
-//! counting its replicas, because a server with a later entry may still be elected and overwrite it.
+//! Tests that exploring all schedules (orders of events) finds the bug in Figure 8 of the Raft paper (Ongaro and
+//! Ousterhout, 2014). A leader must not treat an entry from an earlier term as committed just because a majority stores
+//! it. A server whose last entry has a higher term could still be elected, and would overwrite that entry.
 //!
-//! The servers are as simple as the scenario allows. On each client request, the server starts an election, which it
-//! wins with n1's vote. An append returns an indefinite error before the entry is replicated.
+//! The three servers, n0 to n2, are as simple as the scenario allows. Clients send requests to n0 and n2, and n1 acts
+//! only as a voter and follower. A server starts a new election for every client request, and wins if n1 votes for it.
+//! A client's append only adds an entry to the local log, and returns an indefinite error. The entry is replicated when
+//! a client next reads from that server.
 
 use std::cell::{Cell, RefCell};
 
@@ -43,8 +46,8 @@ enum Reply {
 }
 
 struct Server {
-    /// Whether a new leader first appends a no-op in its own term. Committing that entry by counting replicas is safe,
-    /// so this is `true` in the correct version.
+    /// Whether a new leader appends a no-op before it commits its log. The no-op belongs to the leader's own term,
+    /// which makes the commit safe. This field is `false` in the buggy version.
     appends_no_op: bool,
     term: Cell<u64>,
     log: RefCell<Vec<Entry>>,
@@ -56,7 +59,7 @@ impl Server {
         (log.last().map_or(0, |(term, _)| *term), log.len())
     }
 
-    /// Advances to `term`, or fails if a later term is known.
+    /// Sets the current term to `term`. Fails if the current term is already higher.
     fn advance_term(&self, term: u64) -> Result<()> {
         if term < self.term.get() {
             return Err(Error::abort("there is a later term"));
@@ -69,12 +72,13 @@ impl Server {
     async fn campaign(&self, cx: &Context) -> Result<u64> {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let node_index = node_index.expect("the node is in the cluster") as u64;
-        // No two servers are candidates in the same term.
+        // Each server uses only terms that equal its index modulo 3, so no two candidates share a term.
         let term = 3 * (self.term.get() / 3 + 1) + node_index;
         self.term.set(term);
         let (last, length) = self.last_term_and_length();
         let vote = Request::Vote { term, last, length };
         let _: Reply = cx.call(&cx.nodes()[1], &vote).await?;
+        // Give up if this server learned of a higher term while it waited for the vote.
         self.advance_term(term)?;
         Ok(term)
     }
@@ -85,7 +89,7 @@ impl Server {
         Err(Error::timeout("not replicated yet"))
     }
 
-    /// Commits the log by replicating it to n1, and returns the log's values.
+    /// Wins an election, commits the log by replicating it to n1, and returns the log's values.
     async fn read(&self, cx: &Context) -> Result<Vec<u64>> {
         let term = self.campaign(cx).await?;
         if self.appends_no_op {
@@ -132,6 +136,7 @@ impl Node for Server {
     }
 }
 
+/// Runs the scenario, and panics if the checker finds an anomaly. `is_broken` selects the buggy version.
 pub fn run(simulation: Simulation, is_broken: bool) {
     let make_node = move |_: &Context| Server {
         appends_no_op: !is_broken,
@@ -144,6 +149,7 @@ pub fn run(simulation: Simulation, is_broken: bool) {
     simulation.nodes(3, make_node).run(load).assert_safe();
 }
 
+/// With the bug, some schedule makes two reads return incompatible lists. Without the bug, every schedule passes.
 #[test]
 fn unsafe_old_term_commit_is_found() {
     assert_found(&Scope::new(), "incompatible", run);

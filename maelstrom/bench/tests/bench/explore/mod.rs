@@ -1,6 +1,8 @@
-//! Tests the exhaustive search on buggy nodes. Each bug needs one particular order of events. The search must find each
-//! bug in a small scope (a bound on the number of faults). The correct version of each node must pass under every
-//! schedule (order of events) in that scope.
+//! Tests the exhaustive search, which runs a cluster under every possible *schedule* (order of events). A `Scope`
+//! limits the search by bounding the number of faults in a schedule.
+//!
+//! Each test has a buggy and a correct version of a node. The bug appears only if events happen in a particular order.
+//! The search must find the bug within a small scope, and must find no failure in the correct version.
 
 mod commit_rule;
 mod figure_8;
@@ -13,8 +15,10 @@ use std::panic::catch_unwind;
 use eddy_bench::simulation::Simulation;
 use eddy_bench::simulation::explore::{Scope, explore};
 
-/// Asserts that the buggy version panics with `expected_text` under some schedule, and that the correct version passes
-/// under all schedules. The second argument of `run` is `true` for the buggy version.
+/// Asserts that some schedule makes the buggy version panic with a message that contains `expected_text`. Also asserts
+/// that the correct version passes under all schedules.
+///
+/// `run` runs one simulation. Its second argument is `true` for the buggy version and `false` for the correct version.
 fn assert_found(
     scope: &Scope,
     expected_text: &str,

@@ -1,5 +1,6 @@
-//! Single-decree Paxos (Lamport, "Paxos made simple", 2001). Acceptors must remember their promises across crashes, and
-//! the buggy version does not.
+//! Tests that an exhaustive search of message and crash orders finds a bug in single-decree Paxos (Lamport, "Paxos made
+//! simple", 2001). An acceptor must remember its promises across crashes. The buggy version does not write its promises
+//! to disk.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -15,6 +16,7 @@ use super::assert_found;
 /// The state that an acceptor must persist.
 #[derive(Clone, Copy, Debug, Default)]
 struct Acceptor {
+    /// The highest ballot that this acceptor has promised.
     promised: u64,
     /// The ballot and the value of the last accepted proposal.
     accepted: Option<(u64, u64)>,
@@ -72,7 +74,8 @@ impl Paxos {
         Ok(())
     }
 
-    /// Proposes a value to a majority: this node and n1.
+    /// Proposes a value. The cluster has three nodes and only n0 and n2 propose, so the proposer and n1 always form a
+    /// majority.
     async fn propose(&self, value: u64, cx: &Context) -> Result<Reply> {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let ballot = 1 + node_index.expect("the node is in the cluster") as u64;
@@ -117,6 +120,7 @@ impl Node for Paxos {
     }
 }
 
+/// Runs two competing writes, and asserts that at most one succeeds. `is_broken` selects the buggy version.
 pub fn run(simulation: Simulation, is_broken: bool) {
     let disks: [Rc<RefCell<Acceptor>>; 3] = Default::default();
     let make_node = move |cx: &Context| {
@@ -129,6 +133,7 @@ pub fn run(simulation: Simulation, is_broken: bool) {
             disk,
         }
     };
+    // One client asks n0 to write value 1 to key 0. Another client asks n2 to write value 2 to the same key.
     let load = Load::of(workload::LinKv)
         .client(0, ["write [0 1]"])
         .client(2, ["write [0 2]"]);

@@ -1,7 +1,8 @@
-//! The replicated register of Attiya, Bar-Noy and Dolev (1995), in which a read must write back the value that it
-//! returns.
+//! Tests that an exhaustive search of message orders finds a known bug in a replicated register. The algorithm is from
+//! Attiya, Bar-Noy and Dolev (1995).
 //!
-//! Without the write-back, a read may return a value that only one node has, and a later read may miss that value.
+//! In the correct algorithm, a read *writes back* its value to a majority before returning the value. The buggy version
+//! skips this step. A read may then return a value that only one node has, and a later read may miss that value.
 
 use std::cell::RefCell;
 
@@ -17,6 +18,7 @@ use super::assert_found;
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd, Serialize, Deserialize)]
 struct Version(u64, Option<u64>);
 
+/// Clients send `Read` and `Write`. Nodes send `Load` and `Store` to get and set a peer's version.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
@@ -36,6 +38,7 @@ enum Reply {
 }
 
 struct Register {
+    /// Whether reads perform the write-back.
     writes_back: bool,
     version: RefCell<Version>,
 }
@@ -48,7 +51,7 @@ impl Register {
         }
     }
 
-    /// Stores a version on a majority: this node and its predecessor in the ring.
+    /// Stores a version on two of the three nodes: this node and its predecessor.
     async fn store_at_majority(&self, version: Version, cx: &Context) -> Result<()> {
         self.store(version);
         let pending_reply = cx.call(predecessor(cx), &Request::Store { version });
@@ -56,7 +59,7 @@ impl Register {
     }
 }
 
-/// Returns the previous node in the ring. That node and this one form a majority of the three nodes.
+/// Returns the node before this one in the node list. The first node's predecessor is the last node.
 fn predecessor(cx: &Context) -> &str {
     let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
     let node_index = node_index.expect("the node is in the cluster");
@@ -101,11 +104,14 @@ impl Node for Register {
     }
 }
 
+/// Runs one writer and two readers, and asserts that the history is linearizable. If `is_broken` is true, reads skip
+/// the write-back.
 pub fn run(simulation: Simulation, is_broken: bool) {
     let make_node = move |_: &Context| Register {
         writes_back: !is_broken,
         version: RefCell::default(),
     };
+    // Each operation's argument is `[key value]`.
     let load = Load::of(workload::LinKv)
         .client(0, ["write [0 1]", "write [0 2]"])
         .client(1, ["read [0 nil]"])

@@ -1,5 +1,5 @@
-//! Measures how many random schedules (orders of events) it takes to find each bug, for the table in
-//! `docs/simulation.md`.
+//! Measures how many random schedules (orders of events) it takes to find each of four known bugs. The results appear
+//! in a table in `docs/simulation.md`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,10 +9,11 @@ use eddy_bench::net::Latency;
 use eddy_bench::simulation::explore::{Sampling, Scope, sample};
 use eddy_bench::simulation::{Simulation, for_seeds, ms};
 
-/// Runs one of the example protocols. The second argument is `true` for the buggy version.
+/// A function that runs an example protocol in a simulation. The `bool` is `true` to run the buggy version of the
+/// protocol.
 type RunFn = fn(Simulation, bool);
 
-/// The bugs, each with the number of crashes that it needs.
+/// For each bug: its name, the function that runs the protocol, and the number of crashes needed to trigger the bug.
 const BUGS: [(&str, RunFn, usize); 4] = [
     ("reads do not write back", super::register::run, 0),
     ("a promise is forgotten", super::paxos::run, 1),
@@ -35,7 +36,8 @@ fn run_fails(run: RunFn, simulation: Simulation) -> bool {
     catch_unwind(AssertUnwindSafe(|| run(simulation, true))).is_err()
 }
 
-/// Measures the mean runs to failure when random latencies determine the schedule, as in an ordinary simulation.
+/// Measures the mean number of runs needed to find a bug when random latencies determine the schedule, as in an
+/// ordinary simulation.
 fn measure_with_random_latencies(
     run: RunFn,
     crashes: usize,
@@ -65,8 +67,10 @@ fn measure_with_sampled_schedules(run: RunFn, crashes: usize, sampling: Sampling
     mean_runs_to_failure(failure_count.into_inner(), search_result.runs)
 }
 
-/// Prints a table, and asserts nothing. The column `pump` is the default network, in which a message can be blocked
-/// behind one that is due later. In the column `latencies`, messages arrive independently.
+/// Prints a table, and asserts nothing. The first two result columns use random latencies. The column labeled `pump`
+/// uses the default network, where each node has one delivery queue, so a slow message can hold up a faster one. For
+/// the column labeled `latencies`, the network delivers every message independently. The remaining columns use sampled
+/// schedules.
 #[test]
 #[ignore = "a measurement that takes minutes"]
 #[expect(clippy::print_stdout, reason = "the table is the result")]

@@ -1,13 +1,15 @@
-//! Mutants (deliberately broken log stores) that store messages correctly, but return incorrect poll results.
+//! Mutants (deliberately broken implementations) of the Kafka-style log. These mutants store messages correctly, but
+//! their polls return incorrect results. `Correct` is the implementation without bugs.
 
 use glomers::prelude::*;
 
 use super::{Correct, LogStore};
 
-/// A corruption of a poll result. Each nonempty poll is corrupted with probability `1 / ONE_IN`.
+/// A way to corrupt the result of a poll. Each nonempty result is corrupted with probability `1 / ONE_IN`.
 pub trait Distortion: Default + 'static {
     const ONE_IN: u32;
 
+    /// Corrupts a poll result, which is a list of `(offset, message)` pairs.
     fn distort(messages: &mut Vec<(usize, Value)>);
 }
 
@@ -75,7 +77,7 @@ impl Distortion for HidesNewestMessage {
     }
 }
 
-/// Returns no messages on one node, as if that node never received the other nodes' writes.
+/// Makes every poll on node `n1` return no messages, as if `n1` never received the other nodes' writes.
 #[derive(Default)]
 pub struct EmptyPollsOnOneNode;
 
@@ -88,7 +90,7 @@ impl LogStore for EmptyPollsOnOneNode {
     }
 }
 
-/// Returns messages that the client has already seen.
+/// Occasionally starts a poll one offset too early, and so returns a message that the client has already seen.
 #[derive(Default)]
 pub struct RereadsMessages;
 
@@ -99,13 +101,14 @@ impl LogStore for RereadsMessages {
     }
 }
 
-/// Predicts the next message, and returns it before any client has sent it.
+/// Occasionally guesses the next message, and returns it before any client has sent it.
 #[derive(Default)]
 pub struct ReturnsUnsentMessages;
 
 impl LogStore for ReturnsUnsentMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         let mut messages = Correct.poll(key, from, cx).await?;
+        // Clients send consecutive integers to each key, up to 16 (the default of `--max-writes-per-key`).
         let guess = messages
             .last()
             .and_then(|(offset, msg)| Some((offset + 1, msg.as_u64()? + 1)));

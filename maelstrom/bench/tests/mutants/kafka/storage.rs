@@ -1,4 +1,5 @@
-//! Mutants (deliberately broken log stores) that store messages incorrectly.
+//! Mutants with bugs in how they store messages. A *mutant* is a deliberately broken `LogStore`. By default, a mutant
+//! behaves like `Correct`, which keeps each log in lin-kv.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -29,7 +30,7 @@ impl LogStore for LosesOneInAHundred {
     }
 }
 
-/// Retries a send that may have succeeded.
+/// Retries a send after a timeout, although the first attempt may have succeeded. The message can then be stored twice.
 #[derive(Default)]
 pub struct RetriesSends;
 
@@ -46,7 +47,7 @@ impl LogStore for RetriesSends {
     }
 }
 
-/// Reports a definite error for a send that may have succeeded.
+/// Reports a definite failure when a send times out, although the send may still succeed.
 #[derive(Default)]
 pub struct ReportsFalseFailures;
 
@@ -57,7 +58,7 @@ impl LogStore for ReportsFalseFailures {
     }
 }
 
-/// Keeps the logs in memory on the primary, which is the first node. The other nodes forward every request to the
+/// Keeps the logs in the memory of the *primary*, which is the first node. The other nodes forward every request to the
 /// primary.
 #[derive(Clone, Default)]
 pub struct InMemoryStore(Rc<RefCell<BTreeMap<String, Log>>>);
@@ -126,7 +127,7 @@ impl LogStore for InMemoryStore {
 pub struct AcknowledgesEarly(InMemoryStore);
 
 impl AcknowledgesEarly {
-    /// Loads a log from lin-kv unless it is already in memory.
+    /// Loads the log of `key` from lin-kv if that log is not in memory yet.
     async fn load_if_missing(&self, key: &str, cx: &Context) -> Result<()> {
         if !self.0.0.borrow().contains_key(key) {
             let log: Log = cx.lin_kv().read(key).await?.unwrap_or_default();

@@ -1,4 +1,5 @@
-//! Single-node databases. `Serial` is correct, and each of the others has one flaw.
+//! Single-node databases for testing the transaction checker. `Serial` is correct. Each of the other databases violates
+//! some consistency model, and the checker must detect that violation.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -22,7 +23,7 @@ impl Database for Serial {
     }
 }
 
-/// Writes in place, and undoes the writes if the transaction fails.
+/// Makes writes visible before their transaction commits. One transaction in five then aborts and undoes its writes.
 #[derive(Default)]
 pub struct RollsBack(RefCell<Registers>);
 
@@ -48,7 +49,7 @@ impl Database for RollsBack {
     }
 }
 
-/// Writes in place, one micro-operation at a time.
+/// Makes each write visible immediately, so that other transactions can see a transaction's intermediate state.
 #[derive(Default)]
 pub struct WritesInPlace(RefCell<Registers>);
 
@@ -82,11 +83,11 @@ impl Database for WritesBeforeReading {
     }
 }
 
-/// Lets transactions read values that other transactions have not written yet.
+/// Lets a transaction read the values that a concurrent transaction is going to write, even before the writes execute.
 ///
-/// This flaw shows up as a cycle in the inferred order of a register's versions. At the read uncommitted level, such a
-/// cycle is the only anomaly that the checker can detect, because reading a register reveals little about the order of
-/// its writes.
+/// The checker infers the order of each register's versions, and this flaw causes a cycle in that order. At the read
+/// uncommitted level, the checker can detect no other anomaly, because a read of a register reveals little about the
+/// order of the writes.
 #[derive(Default)]
 pub struct ReadsPendingWrites {
     next_txn_id: Cell<u64>,
@@ -129,7 +130,8 @@ impl Database for IgnoresOwnWrites {
     }
 }
 
-/// Reads the committed value of each register on first access, and applies all writes at the end.
+/// Implements read committed. A transaction reads a register's latest committed value when it first accesses the
+/// register, and caches that value. It applies all its writes at the end.
 #[derive(Default)]
 pub struct ReadCommitted(RefCell<Registers>);
 
@@ -172,7 +174,7 @@ impl Database for NoConflictCheck {
     }
 }
 
-/// Implements snapshot isolation: of two transactions that write the same register, the first to commit wins.
+/// Implements snapshot isolation. If two concurrent transactions write the same register, the first to commit wins.
 #[derive(Default)]
 pub struct SnapshotIsolation {
     registers: RefCell<Registers>,
@@ -201,7 +203,7 @@ impl Database for SnapshotIsolation {
     }
 }
 
-/// Serves read-only transactions from a copy that is refreshed every 20 transactions.
+/// Serves read-only transactions from a replica that is refreshed only once every 20 transactions.
 #[derive(Default)]
 pub struct StaleReplica {
     registers: RefCell<Registers>,

@@ -1,9 +1,10 @@
-//! Counts how many unanswered calls of each class the search has added to a linearization. An
-//! *unanswered* call may or may not have taken effect, and a *class* is a group of equal unanswered
-//! calls.
+//! Counts the unanswered calls that the linearizability search has placed in a linearization.
+//!
+//! An *unanswered* call got no response, so it may or may not have taken effect. Equal unanswered
+//! calls are interchangeable and form a *class*. There is one count per class.
 
-/// A count per class, stored as `(class, count)` pairs sorted by class. Absent classes have a count
-/// of zero.
+/// A multiset of classes, stored as `(class, count)` pairs that are sorted by class. A class
+/// without a pair has a count of zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ClassCounts(Vec<(u32, u32)>);
 
@@ -43,6 +44,7 @@ impl ClassCounts {
         self.0.iter().copied()
     }
 
+    /// Returns the index of the class's pair, or `Err` with the index at which to insert that pair.
     fn position(&self, class: u32) -> Result<usize, usize> {
         self.0.binary_search_by_key(&class, |&(class, _)| class)
     }

@@ -1,20 +1,24 @@
-//! The states of the linearizability search (configurations), and the moves between them.
+//! The search space of the linearizability checker: configurations, and the moves between them.
 //!
-//! A configuration records which calls have been placed in the linearization, and the resulting
-//! *state*, which is the register's value. Answered calls are *required*: all of them must be
-//! placed. They are sorted by return time, and the *layer* is the index of the first one that has
-//! not been placed. *Unanswered* calls may or may not have taken effect, so placing (*spending*)
-//! them is optional. Equal unanswered calls form a *class*.
+//! The search builds a linearization by *placing* calls (operations on a register) one at a time. A
+//! *configuration* records which calls have been placed so far, and the resulting *state*, which is
+//! the register's value. There are two kinds of calls:
 //!
-//! Calls are placed *just in time* (Lowe, "Testing for linearizability", 2017): the search
-//! considers only the calls that were in progress when the layer's call returned. Three rules
-//! reduce the number of configurations without changing the verdict:
+//! - *Answered* calls have returned. They are *required*: all of them must be placed. They are
+//!   sorted by return time, and a configuration's *layer* is the index of the first unplaced call.
+//! - *Unanswered* calls may or may not have taken effect, so they are *optional*. Placing such a
+//!   call *spends* it. Calls are *equal* if they have the same operation and arguments. Equal
+//!   unanswered calls form a *class*.
+//!
+//! Calls are placed just in time (Lowe, "Testing for linearizability", 2017). In layer *k*, the
+//! search considers only the *pending* calls: those that were in progress when call *k* returned.
+//! Three rules reduce the number of configurations without changing the verdict:
 //!
 //! - A read that matches the state is placed immediately, because it changes nothing and must be
 //!   placed eventually.
-//! - Among equal pending calls, the call that returns first is placed first, and unanswered calls
-//!   are placed last. This is safe because two equal calls can always swap places.
-//! - An unanswered call is used only to reach a state that an answered call needs.
+//! - Equal pending calls are placed in the order in which they return, with unanswered calls last.
+//!   This rule is safe because two equal calls can always swap places.
+//! - An unanswered call is placed only to reach a state that an answered call needs.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -23,61 +27,65 @@ use super::class_counts::ClassCounts;
 use super::model::Symbol;
 use super::problem::{Problem, Step, insert_sorted, remove_sorted};
 
-/// A limit on how often an unanswered call may take effect. All variants except `Once` relax the
-/// check, which makes it cheaper but lets it accept more histories. If a relaxed check rejects a
-/// history, the history is not linearizable. If it accepts the history, the result is inconclusive.
+/// A limit on how often an unanswered call may take effect.
+///
+/// All variants except `Once` relax the check. A relaxed check is cheaper, but accepts more
+/// histories. A rejection by a relaxed check still proves that the history is not linearizable, but
+/// an acceptance proves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ReuseLimit {
-    /// At most once. This is the exact problem.
+    /// Each call may take effect at most once. This limit makes the check exact.
     Once,
-    /// The calls that set this state share one limit: together, they may take effect as many times
-    /// as there are such calls. All other calls may take effect any number of times.
+    /// The calls that write the given state share one limit. If there are *n* such calls, they may
+    /// take effect *n* times in total. All other calls may take effect any number of times.
     SharedFor(Symbol),
-    /// Any number of times.
+    /// Each call may take effect any number of times.
     Unlimited,
 }
 
-/// A state of the search: the calls placed so far and their effect.
+/// A point in the search: the calls placed so far, and the resulting state.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
     /// The index of the first required (answered) call that has not been placed.
     pub layer: u32,
     /// The current state of the register.
     pub state: Symbol,
-    /// The state-changing calls (writes and compare-and-sets) after index `layer` that have already
-    /// been placed.
+    /// The indices of the placed writes and compare-and-sets. Only indices greater than `layer` are
+    /// stored.
     pub writes: Vec<u32>,
-    /// The read-only calls after index `layer` that have already been placed.
+    /// The indices of the placed reads. Only indices greater than `layer` are stored.
     pub reads: Vec<u32>,
-    /// The number of unanswered calls of each class that have been placed.
+    /// For each class, the number of unanswered calls that have been placed.
     pub spent: ClassCounts,
 }
 
-/// A transition of the search: the resulting configuration, and the calls that it places, in order.
+/// A move of the search. It places the calls in `steps`, in order, and arrives at the configuration
+/// `to`.
 #[derive(Clone, Debug)]
 pub(super) struct Move {
     pub to: Configuration,
     pub steps: Vec<Step>,
 }
 
-/// The moves that start with a *path*, which is a sequence of unanswered calls.
+/// The result of searching for moves that start with a *path*, which is a sequence of unanswered
+/// calls.
 #[derive(Default)]
 pub(super) struct UnansweredPaths {
-    /// The moves, most promising last.
+    /// The moves, sorted so that the most promising move is last.
     pub moves: Vec<Move>,
-    /// For each class that ran out of calls on some path, the number of spent calls at which that
-    /// path becomes impossible. More moves could exist only if fewer calls of the class had been
-    /// spent.
+    /// A path is *blocked* if it needs more calls of a class than are left. This field holds a
+    /// limit for each class that blocked a path. The blocked paths stay blocked as long as the
+    /// number of spent calls in that class is at or above the limit.
     pub blocking_limits: ClassCounts,
     /// The cost of finding the moves, in units of the search budget.
     pub effort: usize,
 }
 
-/// The search budget is counted in configurations, and this many comparisons between paths count as
-/// one configuration.
+/// The unit of the search budget is one visited configuration. This many comparisons between paths
+/// cost one unit.
 const COMPARISONS_PER_CONFIGURATION: usize = 16;
 
-/// A sequence of unanswered calls and the state that it reaches.
+/// A sequence of unanswered calls, and the state after those calls.
 #[derive(Clone, Default)]
 struct UnansweredPath {
     state: Symbol,
@@ -86,8 +94,8 @@ struct UnansweredPath {
 }
 
 impl Problem {
-    /// Returns the move to the initial configuration, in which only the reads that match `state`
-    /// are placed.
+    /// Returns the first move of the search. The register starts in `state`, and the move places
+    /// only the reads that match this state.
     pub fn root(&self, state: Symbol) -> Move {
         let (writes, reads, spent) = Default::default();
         let root = Configuration {
@@ -114,7 +122,8 @@ impl Problem {
             if !remove_sorted(&mut config.reads, config.layer)
                 && !remove_sorted(&mut config.writes, config.layer)
             {
-                // Forget the spent counts of classes that no remaining call can observe.
+                // Forget a class's spent count once no remaining call can observe the value that
+                // the class writes.
                 config
                     .spent
                     .retain(|class| self.available(class, config.layer) > 0);
@@ -125,8 +134,8 @@ impl Problem {
         Move { to: config, steps }
     }
 
-    /// Places the unanswered calls of `path`, followed by `call`, a required call that changes the
-    /// state.
+    /// Places the unanswered calls of `path`, and then places `call`, which must be an answered
+    /// write or compare-and-set.
     fn place_call(&self, config: &Configuration, call: u32, path: UnansweredPath) -> Move {
         let state = self.op(call).written_value().unwrap_or(path.state);
         let mut to = Configuration {
@@ -139,8 +148,8 @@ impl Problem {
         self.place_reads(to, steps)
     }
 
-    /// Returns the pending state-changing calls that may be placed next. Among equal calls, only
-    /// the first to return is a candidate.
+    /// Returns the pending writes and compare-and-sets that may be placed next. If several of these
+    /// calls are equal, the result includes only the call with the earliest return time.
     fn candidates(&self, config: &Configuration) -> Vec<u32> {
         let mut candidates: Vec<u32> = Vec::new();
         for call in self.pending(config.layer, true) {
@@ -152,7 +161,7 @@ impl Problem {
         candidates
     }
 
-    /// Returns the moves that use no unanswered call, most promising last.
+    /// Returns the moves that place only answered calls. The most promising move is last.
     pub fn moves(&self, config: &Configuration) -> Vec<Move> {
         let empty_path = UnansweredPath {
             state: config.state,
@@ -211,10 +220,12 @@ impl Problem {
         Some(paths)
     }
 
-    /// Returns the possible paths of calls from `classes`, a list of classes with their numbers of
-    /// available calls. The first path is the empty one. A path is skipped if a known path reaches
-    /// the same state with a subset of its calls. Also fills in `effort` and `blocking_limits`.
-    /// Returns `None` if the cost exceeds `max_effort`.
+    /// Returns the possible paths from `config`, starting with the empty path. Returns `None` if
+    /// the cost exceeds `max_effort`. Also fills in `effort` and `blocking_limits`.
+    ///
+    /// `classes` lists the classes that a path may use, as `(class, number of available calls)`. A
+    /// new path is skipped if a known path reaches the same state using a subset of the new path's
+    /// calls.
     fn explore_paths(
         &self,
         config: &Configuration,
@@ -240,7 +251,8 @@ impl Problem {
             for &(class, available) in classes {
                 let path = &reached_paths[next];
                 let op = self.optional[class as usize].op;
-                // A write is legal in any state, so it is useful only at the start of a path.
+                // A write is legal in any state, so any calls before it would be wasted. Use a
+                // write only at the start of a path.
                 if next > 0 && op.required_value().is_none() {
                     continue;
                 }
@@ -276,9 +288,10 @@ impl Problem {
         Some(reached_paths)
     }
 
-    /// Determines how `reuse_limit` applies to a call of `class` that sets `state`. Returns the
-    /// class whose count the call increases, and the maximum for that count. Returns `None` if the
-    /// call may be reused without limit.
+    /// Determines how `reuse_limit` applies to a call that belongs to `class` and writes `state`.
+    /// Each class has a counter of spent calls. Returns which counter to increment (as a class
+    /// number) and the maximum for that counter. Returns `None` if the call may be reused without
+    /// limit.
     fn usage_counter(
         &self,
         class: u32,
@@ -291,8 +304,8 @@ impl Problem {
             ReuseLimit::Once => Some((class, available)),
             ReuseLimit::SharedFor(limited_state) if limited_state == state => {
                 let classes = self.classes_setting(state);
-                // All classes that set the state share one count. Store that count under the class
-                // with the earliest invocation, which becomes available first.
+                // All classes that write the state share one counter. Use the counter of the class
+                // with the earliest invocation, because that class becomes available first.
                 let first_invocation = |class: &u32| self.optional[*class as usize].members[0];
                 let counts = classes.iter().map(|&class| self.available(class, layer));
                 Some((
@@ -304,9 +317,9 @@ impl Problem {
         }
     }
 
-    /// Returns the classes of unanswered calls that can help to reach one of `target_states`, each
-    /// with its number of available calls. A class is excluded if its operation equals that of a
-    /// call in `candidates`, because the candidate is placed first.
+    /// Returns the classes that can help to reach one of `target_states`, as
+    /// `(class, number of available calls)`. Omits a class if `candidates` contains an equal call,
+    /// because that answered call must be placed first.
     fn useful_classes(
         &self,
         config: &Configuration,
@@ -338,9 +351,10 @@ impl Problem {
         useful_classes
     }
 
-    /// Sorts the moves so that the most promising one is last. The best move reaches the highest
-    /// layer. Ties go to the move that spends the fewest unanswered calls, and then the fewest
-    /// unanswered writes. Writes are worth saving because they apply in any state.
+    /// Sorts the moves so that the most promising move is last. The most promising move reaches the
+    /// highest layer. Ties go to the move that spends the fewest unanswered calls, and then to the
+    /// move that spends the fewest unanswered writes. Writes are worth keeping for later, because
+    /// they are legal in any state.
     fn sort_most_promising_last(&self, moves: &mut [Move]) {
         let is_write = |class: u32| self.optional[class as usize].op.required_value().is_none();
         moves.sort_by_key(|Move { to, steps }| {

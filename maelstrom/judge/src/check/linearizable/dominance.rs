@@ -1,10 +1,14 @@
 //! Memoization for the linearizability search. It stores configurations (search states), so that
 //! the search can skip any new configuration that is no better than a stored one.
 //!
-//! A configuration consists of the calls that have been *placed* in the linearization and the
-//! register's resulting state. Its *layer* is the index of the first answered call, in return
-//! order, that has not been placed. Unanswered calls are optional, and are *spent* once they are
-//! placed.
+//! A *call* is an operation on the register. It is *answered* if it got a response. A configuration
+//! consists of the calls that have been *placed* in the linearization, and the register's resulting
+//! state. The answered calls are sorted by return time, and a configuration's *layer* is the index
+//! of the first one that has not been placed.
+//!
+//! An unanswered call may or may not have taken effect, so placing it is optional. Once placed, it
+//! is *spent*. Equal unanswered calls form a *class*, and `ClassCounts` stores how many calls of
+//! each class are spent.
 //!
 //! Consider two configurations A and B with the same layer, the same state and the same placed
 //! writes. A **dominates** B if A has placed all the reads that B has placed, and B has spent all
@@ -17,8 +21,8 @@ use super::model::Symbol;
 use super::problem::Problem;
 use crate::check::interner::is_superset;
 
-/// The parts of two configurations that must be equal for one to dominate the other: the layer, the
-/// state and the placed writes.
+/// The layer, the state and the placed writes. One configuration can dominate another only if their
+/// keys are equal.
 type Key = (u32, Symbol, Box<[u32]>);
 
 /// A set of known configurations.
@@ -30,13 +34,14 @@ pub(super) struct DominanceCache {
 
 /// The parts of a configuration that are compared to decide dominance.
 struct StoredConfiguration {
+    /// The placed reads.
     reads: Box<[u32]>,
     spent: ClassCounts,
 }
 
 impl DominanceCache {
-    /// Looks for a stored configuration that dominates `config`. If there is one, returns the part
-    /// of `config.spent` that the dominance depends on.
+    /// Looks for a stored configuration that dominates `config`. If there is one, returns the
+    /// subset of `config.spent` that matches the spent calls of the stored configuration.
     pub fn find_dominating(
         &mut self,
         problem: &Problem,
@@ -55,8 +60,8 @@ impl DominanceCache {
         None
     }
 
-    /// Stores `config` as if it had spent only `spent`, and removes the configurations that the new
-    /// entry dominates.
+    /// Stores `config`, with the subset `spent` in place of `config.spent`. Removes the stored
+    /// configurations that the new entry dominates.
     pub fn insert(&mut self, problem: &Problem, config: &Configuration, spent: ClassCounts) {
         let stored = self.stored.entry(key(config)).or_default();
         self.comparisons += stored.len();
@@ -77,8 +82,8 @@ impl DominanceCache {
         stored.is_some_and(|stored| stored.iter().any(is_same))
     }
 
-    /// Returns the number of configuration comparisons so far, which counts against the search
-    /// budget.
+    /// Returns how many pairs of configurations have been compared so far. These comparisons count
+    /// against the search's work budget.
     pub fn comparisons(&self) -> usize {
         self.comparisons
     }
@@ -88,9 +93,12 @@ fn key(config: &Configuration) -> Key {
     (config.layer, config.state, config.writes.as_slice().into())
 }
 
-/// Returns a subset of `spent` that matches each call in `other`, or `None` if there is no such
-/// subset. A call is matched by an equal call. A compare-and-set is also matched by a write of the
-/// same value: a write is legal in any state, so spending it restricts the search at least as much.
+/// Matches each call in `other` with a separate call in `spent`, and returns the calls from `spent`
+/// that were used. Returns `None` if some call in `other` has no match.
+///
+/// Equal calls match. A compare-and-set in `other` also matches a write in `spent` that sets the
+/// same value. A write is legal in any state, so spending the write restricts the search at least
+/// as much as spending the compare-and-set.
 fn covering_subset(
     problem: &Problem,
     other: &ClassCounts,

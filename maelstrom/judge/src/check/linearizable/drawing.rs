@@ -6,9 +6,10 @@ use std::time::Duration;
 use super::register::KeyHistory;
 use super::window::Window;
 
-/// Draws the operations of `window`, an excerpt of the key's history, as bars. The call `stuck`,
-/// which cannot be linearized, is marked as impossible. Only the order of events matters, so the
-/// bars are not to scale. The actual times appear next to the bars.
+/// Draws one bar for each call (operation) in `window`, which is an excerpt of the key's history. `stuck` is the index
+/// of the call that cannot be linearized. That call's bar is labeled "impossible".
+///
+/// Only the order of events matters, so the bars are not to scale. The actual times appear next to the bars.
 pub(super) fn draw_timeline(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> String {
     let calls = || window.calls.iter().map(|&call| &key.calls[call]);
     let endpoints = calls().flat_map(|call| [Some(call.invoked), call.returned]);
@@ -44,7 +45,7 @@ pub(super) fn draw_timeline(key: &KeyHistory<'_>, window: &Window, stuck: usize)
     text
 }
 
-/// Formats a time like `12.900 ms`.
+/// Formats a time in milliseconds, as in `12.900 ms`.
 pub(super) fn format_millis(time: Duration) -> String {
     format!("{:.3} ms", time.as_secs_f64() * 1e3)
 }

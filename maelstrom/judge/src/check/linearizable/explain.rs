@@ -1,12 +1,13 @@
-//! Explains why a key is not linearizable.
+//! Explains why the history of one key is not linearizable. Each key is a register, and each
+//! operation on it is a *call*, which is identified by its index in `KeyHistory::calls`.
 //!
-//! An explanation shows the shortest *window*, or time span of the history, whose operations cannot
-//! be ordered. If every value was written only once, the explanation shows the operations on the
-//! conflicting values instead.
+//! An explanation usually shows a *window*: the shortest time span of the history whose calls
+//! cannot be ordered. If every value was written only once, the explanation shows the calls that
+//! involve the conflicting values instead.
 //!
 //! The *stuck* call is the first call that cannot be linearized. A *setter* of a value is a write
-//! or a compare-and-set that stores the value. A window's *indeterminate* calls may or may not have
-//! taken effect inside the window.
+//! or a compare-and-set that stores the value. An *unanswered* call never returned. A window's
+//! *indeterminate* calls may or may not have taken effect inside the window.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,13 +19,13 @@ use super::unique_writes::{Precedes, Reason, Violation};
 use super::window::{self, Window};
 use crate::edn::Value;
 
-/// The maximum number of indeterminate operations that are listed individually.
+/// The maximum number of indeterminate calls that are listed individually.
 const MAX_LISTED: usize = 8;
 
-/// The number of preceding operations that are drawn if no window proves the violation by itself.
+/// The maximum number of calls that `fallback_window` includes before the stuck call.
 const CONTEXT_CALLS: usize = 6;
 
-/// The maximum number of operations that are drawn for a conflict between values.
+/// The maximum number of calls to draw for a conflict between values.
 const MAX_DRAWN: usize = 24;
 
 /// An explanation of why a key is not linearizable.
@@ -34,7 +35,7 @@ pub(super) struct Explanation {
     pub calls: Vec<usize>,
     /// The call that cannot be linearized.
     pub stuck: usize,
-    /// The values that the register could have held instead of the value that `stuck` needs.
+    /// The values that the register could hold when `stuck` ran. `stuck` needs a different value.
     pub states: BTreeSet<Symbol>,
 }
 
@@ -134,7 +135,7 @@ fn describe_last_setter(key: &KeyHistory<'_>, setter: usize) -> String {
     )
 }
 
-/// Selects the conflicting calls to draw. Also returns the number of omitted calls.
+/// Returns the conflicting calls to draw, and the number of conflicting calls that are left out.
 fn calls_to_draw(violation: &Violation) -> (Vec<usize>, usize) {
     let mut calls = violation.conflict.calls.clone();
     let total = calls.len();
@@ -146,6 +147,7 @@ fn calls_to_draw(violation: &Violation) -> (Vec<usize>, usize) {
             Reason::OrderInverted(Precedes(a, b)) => vec![a, b],
             Reason::Interleaved([Precedes(a, b), Precedes(c, d)]) => vec![a, b, c, d],
         };
+        // One slot is reserved for the stuck call.
         let mut free_slots = MAX_DRAWN - essential_calls.len() - 1;
         calls.retain(|call| {
             let is_essential = essential_calls.contains(call) || *call == violation.call;
@@ -202,8 +204,8 @@ fn describe_conflict(key: &KeyHistory<'_>, reason: &Reason) -> String {
     }
 }
 
-/// Returns a sentence about how many earlier operations can be ordered, or an empty string if there
-/// are none.
+/// Returns a sentence about the earlier calls, which can be ordered. Returns an empty string if
+/// `earlier_count` is zero.
 fn describe_ordered_prefix(earlier_count: usize) -> String {
     let operations = match earlier_count {
         0 => return String::new(),
@@ -213,8 +215,9 @@ fn describe_ordered_prefix(earlier_count: usize) -> String {
     format!("The {operations} on this key that ended earlier can be ordered.\n")
 }
 
-/// Explains that the call `stuck` cannot be linearized, because the register can only hold one of
-/// `states`. `earlier_count` is the number of calls that returned earlier and can be ordered.
+/// Explains why the call `stuck` cannot be linearized. `earlier_count` is the number of calls that
+/// returned before `stuck`. Those calls can be ordered. `states` contains the values that the
+/// register can hold after them.
 pub(super) fn explain_stuck(
     key: &KeyHistory<'_>,
     stuck: usize,
@@ -254,7 +257,8 @@ pub(super) fn explain_stuck(
     }
 }
 
-/// Describes the values that the register could hold instead of the value that `stuck` needs.
+/// Describes the values that the register could hold when `stuck` ran. `stuck` needs a different
+/// value.
 fn describe_possible_values(
     key: &KeyHistory<'_>,
     stuck: usize,
@@ -267,8 +271,8 @@ fn describe_possible_values(
         .required_value()
         .is_some_and(|needed| possible_states.contains(&needed))
     {
-        // An unanswered call could have set the needed value, but that unanswered call was already
-        // needed to explain an earlier result.
+        // An unanswered call could have set the value that `stuck` needs. However, that call can
+        // take effect only once, and an earlier result already depends on it.
         let values_text = format_alternatives(key, states);
         return format!(
             ". The register held {values_text}, and every unanswered operation that could have changed it in time was \
@@ -279,8 +283,9 @@ fn describe_possible_values(
     format!(": the register could only hold {values_text}.")
 }
 
-/// Returns the states that are reachable from `states` if unanswered calls may take effect any
-/// number of times.
+/// Returns the values that unanswered calls could produce from `states`, including `states` itself.
+/// Each call may take effect any number of times, but must have been invoked before the history
+/// index `deadline`.
 fn reachable_states(
     key: &KeyHistory<'_>,
     states: &BTreeSet<Symbol>,
@@ -302,7 +307,7 @@ fn reachable_states(
     }
 }
 
-/// Formats states like `1, 2 or 4`.
+/// Formats register values as a list of alternatives, such as `1, 2 or 4`.
 fn format_alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> String {
     let names = states.iter().map(|&state| key.value(state));
     let mut names: Vec<String> = names.map(Value::to_string).collect();
@@ -313,7 +318,7 @@ fn format_alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> Strin
     }
 }
 
-/// Describes where the value that `stuck` observed could have come from. Returns `None` if there is
+/// Describes the possible source of the value that `stuck` observed. Returns `None` if there is
 /// nothing useful to say.
 fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
@@ -351,10 +356,12 @@ fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) 
     last.map(|(_, setter)| describe_last_setter(key, setter))
 }
 
-/// Returns a fallback window, which is shown if no window proves the violation by itself. It
-/// contains the stuck call and the last few calls that returned earlier. Of those, only setters and
-/// calls concurrent with the stuck call are included. Setters that were still in progress are
-/// indeterminate.
+/// Returns a fallback window. It is shown if the checker cannot find a short window that proves the
+/// violation.
+///
+/// The result contains the stuck call and the last few relevant calls that returned before it. A
+/// call is relevant if it is a setter or overlaps the stuck call. Setters that were still in
+/// progress when the stuck call returned are listed as indeterminate.
 fn context_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let returned = key.calls[stuck].returned;
     let invoked = key.calls[stuck].invoked;
@@ -384,8 +391,8 @@ fn context_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
     }
 }
 
-/// Lists the operations that may or may not have taken effect, one per line. If there are many,
-/// equal operations share a line.
+/// Lists the window's indeterminate calls, one per line. If there are more than `MAX_LISTED`, calls
+/// with the same operation and arguments share a line.
 fn list_indeterminate(key: &KeyHistory<'_>, window: &Window) -> String {
     let mut calls_by_op: BTreeMap<RegisterOp, Vec<usize>> = BTreeMap::new();
     for &call in &window.indeterminate {

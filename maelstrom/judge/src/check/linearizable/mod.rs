@@ -1,14 +1,15 @@
-//! Checks that the history of a key-value store is linearizable: that a single order of all
-//! operations explains every client's results.
+//! Checks that the history of a key-value store is linearizable, which means that a single order of
+//! all operations explains every client's results.
 //!
 //! Each operation must take effect at one instant between its invocation and its completion, and
 //! the resulting sequence must be legal for a register. An operation whose outcome is unknown
 //! (`info`) is called *unanswered*. It may take effect at any time after its invocation, or never.
+//! A *call* is the checker's compact representation of an operation.
 //!
 //! [`check`] splits a history by key (module `register`) and searches for a legal order for each
-//! key (module `search`). No search is needed if every value was written only once (module
-//! `unique_writes`), or if an operation observed an overwritten value (module `overwritten`). If a
-//! key has no legal order, module `window` finds the shortest sequence of operations that cannot be
+//! key (module `search`). Two special cases need no search. Module `unique_writes` handles keys
+//! whose written values are all distinct, and module `overwritten` detects stale reads. If a key
+//! has no legal order, module `window` finds the shortest sequence of operations that cannot be
 //! ordered, and module `explain` describes the violation.
 
 mod class_counts;
@@ -45,22 +46,26 @@ pub(crate) use self::model::{RegisterOp, Symbol};
 pub(crate) use self::problem::Call;
 pub(crate) use self::register::NIL;
 
-/// The search budget for one key: the maximum number of configurations (search states) to examine
-/// or compare. Several cheaper searches run first and share one such budget. The final search then
-/// gets a budget of its own, and if it exceeds that budget, the key's verdict is `unknown`.
+/// The search budget for one key, which is the maximum number of configurations (search states) to
+/// examine or compare. The checker first tries several cheap searches, which together stay within
+/// this limit. If they are inconclusive, a final search may use the full limit again. If that
+/// search also runs out of budget, the key's verdict is `unknown`.
 ///
-/// An ordinary history needs a few configurations per operation. A key with hundreds of unanswered
-/// operations, nearly all of which must have taken effect, can exhaust the budget. Doing so takes
-/// several seconds and about 100 MB.
+/// An ordinary history needs a few configurations per operation. A key can exhaust the budget if it
+/// has hundreds of unanswered operations and nearly all of them must have taken effect. Such a
+/// search takes several seconds and about 100 MB of memory.
 const BUDGET: usize = 10_000_000;
 
-/// The search budget for a key whose written values are all distinct. It is enough for a few
-/// hundred operations. If the search exceeds it, `UniqueWrites` decides the key without a search.
-/// Although `UniqueWrites` is faster, the search is tried first because it gives better
-/// explanations: they show operations that cannot be ordered regardless of the earlier history.
+/// The search budget for a key whose written values are all distinct. The budget is enough for a
+/// few hundred operations. If the search runs out of budget, `UniqueWrites` computes the verdict
+/// instead.
+///
+/// `UniqueWrites` is faster, but the search is tried first because it gives better explanations.
+/// The search identifies operations that contradict each other no matter what happened before them.
 const UNIQUE_WRITES_BUDGET: usize = 2_000;
 
-/// The result of the linearizability check for a key-value store with `read`, `write` and `cas`.
+/// The result of checking a key-value store for linearizability. The store's operations are `read`,
+/// `write` and `cas`.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct LinKvAnalysis {
@@ -83,8 +88,8 @@ struct KeyAnalysis {
 #[derive(Default)]
 #[non_exhaustive]
 pub struct Options<'a> {
-    /// Whether a read of `nil` means that the register was empty. Otherwise such a read matches
-    /// every state, as in Maelstrom.
+    /// Whether a read of `nil` means that the register was empty. If this is `false`, a read of
+    /// `nil` is legal whatever the register holds, as in Maelstrom.
     pub nil_is_a_value: bool,
     /// The initial value of every register.
     pub initial: Value,
@@ -95,8 +100,8 @@ pub struct Options<'a> {
 /// Checks that each key of a history behaves like a register whose initial value is `nil`.
 ///
 /// Invocations have the value `[key nil]` for `read`, `[key v]` for `write` and `[key [from to]]`
-/// for `cas`. A completed read has `[key v]`. A read of `nil` matches every state, as in Maelstrom.
-/// If no operation has a key, the history is treated as a single register.
+/// for `cas`. A completed read has `[key v]`. As in Maelstrom, a read of `nil` is legal whatever
+/// the register holds. If no operation has a key, the history is treated as a single register.
 pub fn check(history: &History) -> LinKvAnalysis {
     check_with(history, &Options::default())
 }
@@ -107,12 +112,12 @@ pub fn check_with(history: &History, options: &Options<'_>) -> LinKvAnalysis {
     check_keyed_history(keyed.as_ref().unwrap_or(history), options)
 }
 
-/// Like [`check_with`], for a history in which every operation has a key.
+/// Like [`check_with`], but assumes that the operations' values are already `[key value]` pairs.
 pub(crate) fn check_keyed_history(history: &History, options: &Options<'_>) -> LinKvAnalysis {
     check_with_budget(history, BUDGET, options)
 }
 
-/// Like [`check_with`], but with a custom budget of configurations per key.
+/// Like [`check_with`], but uses `budget` instead of `BUDGET`.
 fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) -> LinKvAnalysis {
     let keys = register::by_key(history, options);
     let keys = keys.into_iter().map(|key| {
@@ -182,6 +187,8 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
             report::linearizable(key, order.as_deref())
         }
         Outcome::NotLinearizable(Frontier { layer, states }) => {
+            // Of the calls that returned, the first `layer` can be linearized, but the next one
+            // cannot.
             let stuck = problem.required[layer as usize].call;
             report::not_linearizable(
                 key,
@@ -192,17 +199,18 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     }
 }
 
-/// Checks a history for which the initial, low-budget search was inconclusive. A *sweep* is a
-/// breadth-first search. Tries the following methods, cheapest first. The sweeps each get a share
-/// of the budget.
+/// Checks a key's history after the initial, low-budget search was inconclusive. Tries the
+/// following methods, cheapest first. The first three are *sweeps* (breadth-first searches), and
+/// each sweep gets a share of the budget.
 ///
 /// 1. A sweep that lets unanswered operations take effect any number of times. Most
 ///    non-linearizable histories fail even this relaxed check.
 /// 2. A sweep that lets each unanswered operation take effect at most once. This sweep either
 ///    finishes quickly or has too many choices to finish at all.
-/// 3. One sweep per register value, in which only the unanswered operations that set that value are
-///    limited. This sweep detects a history that needs more writes of a value than it contains.
-/// 4. A depth-first search with the whole budget, which memoizes its dead ends.
+/// 3. One sweep per register value. Each of these sweeps limits the unanswered writes of its value,
+///    and lets all other unanswered operations repeat freely. It detects a history that would need
+///    more writes of that value than the clients invoked.
+/// 4. A depth-first search that memoizes its dead ends. This search gets the whole budget.
 fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
     let states = problem.optional_states();
     let per_state_budget = budget / 4 / states.len().max(1);
@@ -216,7 +224,8 @@ fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
     {
         match sweep(problem, reuse_limit, budget) {
             Outcome::Undecided => {}
-            // This result is inconclusive, because a relaxed sweep may use a call more than once.
+            // This result is inconclusive, because the sweep may have let a call take effect more
+            // than once.
             Outcome::Linearizable(_) if reuse_limit != ReuseLimit::Once => {}
             outcome => return outcome,
         }

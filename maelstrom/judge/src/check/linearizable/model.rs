@@ -15,9 +15,10 @@ pub enum RegisterOp {
 }
 
 impl RegisterOp {
-    /// Returns the value that the register must hold before the operation, or `None` if any value
-    /// is acceptable. If the register holds another value, the linearizability search looks for an
-    /// operation with an unknown outcome that could have written the required value.
+    /// Returns the value that the register must hold before the operation, or `None` if any value is acceptable.
+    ///
+    /// If the register holds a different value, the linearizability search looks for an unanswered operation that could
+    /// have written the required value.
     pub fn required_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),
@@ -29,15 +30,14 @@ impl RegisterOp {
     pub fn written_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(_) => None,
-            // A compare-and-set to the same value changes nothing, so the search treats it like a
-            // read.
+            // If `from` equals `to`, the operation changes nothing, so the search treats it like a read.
             RegisterOp::Cas(from, to) => (from != to).then_some(to),
             RegisterOp::Write(value) => Some(value),
         }
     }
 
-    /// Returns the value after the operation, or `None` if the operation is illegal when the
-    /// register holds `value`.
+    /// Applies the operation to a register that holds `value`. Returns the register's new value, or `None` if the
+    /// operation is illegal in that state.
     pub fn step(self, value: Symbol) -> Option<Symbol> {
         match self.required_value() {
             Some(needed) if needed != value => None,

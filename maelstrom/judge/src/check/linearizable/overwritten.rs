@@ -1,9 +1,12 @@
-//! A fast check for stale reads: calls that observed a value that had already been overwritten.
+//! A fast check for stale reads. A *call* is one operation on a register. A call is a stale read if the value that it
+//! observed had already been overwritten.
 //!
-//! A *setter* of a value is a write or a successful compare-and-set that stores the value. Suppose
-//! that a call observed value *v*. The call cannot be linearized if every setter of *v* was
-//! followed by a setter of another value, and that later setter completed before the call began.
-//! The check costs one sort, regardless of concurrency.
+//! A *setter* is a call that stores a value: a write or a successful compare-and-set. Suppose that call R observed
+//! value *v*, and that S is a setter of *v*. S is ruled out as the source of that value in two cases. The first case is
+//! that S began after R returned. The second case is that a setter of another value ran entirely between S and R. If
+//! every setter of *v* is ruled out, R is a stale read and the history is not linearizable.
+//!
+//! The check takes O(*n* log *n*) time, no matter how many calls are concurrent.
 
 use std::collections::BTreeMap;
 
@@ -11,14 +14,15 @@ use super::model::Symbol;
 use super::problem::Call;
 use super::register::NIL;
 
-/// A call that observed an overwritten value.
+/// The calls that prove a stale read. Each number is an index into the list of calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Overwritten {
+    /// The call that observed the overwritten value.
     pub call: usize,
-    /// Of the setters of the observed value, the one that returned last. This is `None` if the call
-    /// observed the register's initial value and no call had set that value.
+    /// The last setter of the observed value, by return time. This is `None` if the observed value is the register's
+    /// initial value and no call had set it again.
     pub setter: Option<usize>,
-    /// A call that set another value after `setter`, and returned before `call` began.
+    /// A setter of another value. It began after `setter` returned, and returned before `call` began.
     pub overwriter: usize,
 }
 
@@ -26,6 +30,7 @@ pub(super) struct Overwritten {
 pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     let setters = Setters::new(calls);
     let mut readers: Vec<(usize, Symbol)> = Vec::new();
+    // Each entry holds a setter's return time, its call index and the value that it stored.
     let mut writes: Vec<(usize, usize, Symbol)> = Vec::new();
     for (index, call) in calls.iter().enumerate() {
         if let (Some(value), Some(_)) = (call.op.required_value(), call.returned) {
@@ -63,11 +68,12 @@ pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     None
 }
 
-/// For each value, one entry per setter in invocation order. An entry holds that setter's
-/// invocation time. It also holds the setter with the latest return among all setters invoked up to
-/// then.
+/// The setters of each value. A value's list has one `(invoked, last_to_return)` entry per setter, sorted by the
+/// invocation time `invoked`. `last_to_return` is a running maximum: the setter with the latest return time, up to and
+/// including this entry.
 struct Setters(BTreeMap<Symbol, Vec<(usize, Setter)>>);
 
+/// A call that stored a value. The register's initial value is treated as a setter that returned before all calls.
 #[derive(Clone, Copy)]
 struct Setter {
     /// The return time. It is `None` for the initial value, and `usize::MAX` for a call that never
@@ -103,8 +109,8 @@ impl Setters {
         Setters(setters)
     }
 
-    /// Returns the setter of `value` that returned last, among the calls invoked before the time
-    /// `deadline`.
+    /// Considers the setters of `value` that were invoked before `deadline`, and returns the one with the latest return
+    /// time. Returns `None` if there is no such setter.
     fn last_setter(&self, value: Symbol, deadline: Option<usize>) -> Option<Setter> {
         let entries = self.0.get(&value)?;
         let count = entries.partition_point(|(invoked, _)| Some(*invoked) < deadline);
@@ -112,8 +118,9 @@ impl Setters {
     }
 }
 
-/// Two of the setters added so far: the most recently invoked setter, and the most recently invoked
-/// setter of a different value. Each entry is an invocation time, a call index and a value.
+/// Keeps two of the setters that were passed to `add`. The first entry is the most recently invoked setter. The second
+/// entry is the most recently invoked setter of a different value. Each entry is an
+/// `(invocation time, call index, value)` tuple.
 #[derive(Default)]
 struct LatestSetters([Option<(usize, usize, Symbol)>; 2]);
 
@@ -130,8 +137,8 @@ impl LatestSetters {
         };
     }
 
-    /// Returns the invocation time and index of the latest call that set a value other than
-    /// `value`.
+    /// Finds the most recently invoked setter whose value differs from `value`. Returns its invocation time and its
+    /// call index.
     fn latest_other_than(&self, value: Symbol) -> Option<(usize, usize)> {
         let mut others = self.0.into_iter().flatten();
         let (invoked, call, _) = others.find(|(.., other)| *other != value)?;
@@ -176,7 +183,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { cases: 200, ..crate::check::tests::deterministic() })]
 
-        /// Compares `find` with a brute-force implementation of the definition.
+        /// Compares `find` with a brute-force search for stale reads.
         #[test]
         fn find_agrees_with_brute_force(samples in prop::collection::vec((0..4u32, 0..3u32, 0..20usize, 1..8usize, any::<bool>()), 1..9)) {
             let calls: Vec<_> = samples.iter().enumerate().map(|(index, &(kind, value, start, length, does_return))| {
@@ -185,7 +192,8 @@ mod tests {
                     2 => RegisterOp::Write(value + 1),
                     _ => RegisterOp::Cas(value + 1, (value + 1) % 3 + 1),
                 };
-                // No two events have the same time.
+                // Scale the times by 20 and add `index`, so that no two events have the same time. The extra 10 keeps
+                // returns apart from invocations.
                 let returned = does_return.then_some(20 * (start + length) + 10 + index);
                 Call { op, invoked: 20 * start + index, returned }
             }).collect();

@@ -1,11 +1,14 @@
 //! Sorts and indexes the calls on one register for the linearizability search. A *state* is a value
 //! of the register.
 //!
-//! Answered calls are *required*, and are sorted by return time. The search is in *layer k* if it
-//! has *placed* the first *k* of these calls in the linearization, but not call *k* (counting from
-//! 0). Unanswered calls are *optional*: they may take effect at any time after their invocation, or
-//! never. Equal unanswered calls are interchangeable and form a *class*, so the search only counts
-//! how many calls of each class it has used.
+//! A call is *answered* if its outcome is known. Answered calls are *required*: every linearization
+//! must include them. They are sorted by return time and numbered from 0. The search *places* calls
+//! in the linearization one by one. It is in *layer k* if call *k* is the first required call that
+//! it has not placed.
+//!
+//! Unanswered calls are *optional*: they may take effect at any time after their invocation, or
+//! never. Equal unanswered calls are interchangeable, and form a *class*. The search therefore
+//! tracks only how many calls of each class it has *used* (placed).
 
 use std::collections::BTreeMap;
 
@@ -29,7 +32,7 @@ pub(super) struct RequiredCall {
     pub op: RegisterOp,
     pub invoked: usize,
     pub returned: usize,
-    /// The call's index in the input of `Problem::new`.
+    /// The call's index in the slice that was passed to `Problem::new`.
     pub call: usize,
 }
 
@@ -37,12 +40,14 @@ pub(super) struct RequiredCall {
 #[derive(Debug)]
 pub(super) struct OptionalClass {
     pub op: RegisterOp,
-    /// The invocation time and the input index of each call, in invocation order.
+    /// The calls in invocation order. Each pair is an invocation time and an index into the slice
+    /// that was passed to `Problem::new`.
     pub members: Vec<(usize, usize)>,
-    /// For a class of compare-and-sets, the class of writes that set the same value, if there is
-    /// one. Such a write is legal in any state, so it can be used instead of the compare-and-set.
+    /// The index of a class of writes that can replace these calls. This is `Some` only if these
+    /// calls are compare-and-sets, and some unanswered write sets the same new value. A write is
+    /// legal in any state, so it can always replace such a compare-and-set.
     pub substitute_write: Option<u32>,
-    /// The time after which no call can observe the effect of these calls.
+    /// The last time at which another call can observe the effect of these calls.
     pub observable_until: usize,
 }
 
@@ -51,7 +56,7 @@ pub(super) struct OptionalClass {
 pub(super) enum Step {
     /// A required call, as an index into `Problem::required`.
     Required(u32),
-    /// The next unused call of a class, which is given as an index into `Problem::optional`.
+    /// The next unused call of a class. The number is the class's index in `Problem::optional`.
     Optional(u32),
 }
 
@@ -61,18 +66,19 @@ pub(super) struct Problem {
     /// The answered calls, sorted by return time. A layer is an index into this vector.
     pub required: Vec<RequiredCall>,
     pub optional: Vec<OptionalClass>,
-    /// For each state, the classes of unanswered calls that set it, in ascending order.
+    /// Maps each state to the classes whose calls write that state. The class indices are in
+    /// ascending order.
     by_state: BTreeMap<Symbol, Vec<u32>>,
-    /// For each layer *k*, the required calls that were in progress when call *k* returned, in
-    /// ascending order. The lists of all layers are concatenated.
+    /// The lists of pending calls for all layers, concatenated. A required call is *pending* in
+    /// layer *k* if it was in progress when call *k* returned. Each list is in ascending order.
     pending: Vec<u32>,
     /// The end offset of each layer's list in `pending`.
     layer_ends: Vec<u32>,
 }
 
 impl Problem {
-    /// Prepares `calls` for the search. Drops the unanswered calls whose effect no other call could
-    /// observe.
+    /// Prepares `calls` for the search. Drops an unanswered call if no other call could observe its
+    /// effect.
     pub fn new(calls: &[Call]) -> Problem {
         let mut required = Vec::new();
         let mut unanswered = Vec::new();
@@ -124,15 +130,14 @@ impl Problem {
         }
     }
 
-    /// Returns the number of layers. A search whose layer equals this number has placed every
-    /// required call.
+    /// Returns the number of layers. When the search reaches the layer with this number, it has
+    /// placed every required call.
     pub fn layer_count(&self) -> u32 {
         self.required.len() as u32
     }
 
-    /// Returns the required calls that were in progress when call number `layer` returned, in
-    /// ascending order. `changes_state` selects either the calls that change the state or the calls
-    /// that do not.
+    /// Returns the pending calls of `layer` that match `changes_state`, in ascending order. `true`
+    /// selects the calls that write a value, and `false` selects the calls that only read.
     pub fn pending(&self, layer: u32, changes_state: bool) -> impl Iterator<Item = u32> {
         let layer = layer as usize;
         let start = layer
@@ -143,12 +148,12 @@ impl Problem {
         calls.filter(move |&call| self.op(call).written_value().is_some() == changes_state)
     }
 
-    /// Returns the classes of unanswered calls that set `state`, in ascending order.
+    /// Returns the indices of the classes whose calls write `state`, in ascending order.
     pub fn classes_setting(&self, state: Symbol) -> &[u32] {
         self.by_state.get(&state).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns every state that is set by some unanswered call.
+    /// Returns every state that some unanswered call writes.
     pub fn optional_states(&self) -> impl ExactSizeIterator<Item = Symbol> {
         self.by_state.keys().copied()
     }
@@ -158,8 +163,9 @@ impl Problem {
         self.required[call as usize].op
     }
 
-    /// Returns how many unanswered calls of a class were invoked before the layer's call returned.
-    /// Returns zero once no remaining call can observe the class.
+    /// Returns how many calls of `class` are available in `layer`. A call is available if it was
+    /// invoked before required call number `layer` returned. Returns zero if it is too late for any
+    /// call to observe the effect of the class.
     pub fn available(&self, class: u32, layer: u32) -> u32 {
         let OptionalClass {
             members,
@@ -173,7 +179,7 @@ impl Problem {
         members.partition_point(|(invoked, _)| *invoked < returned) as u32
     }
 
-    /// Converts `steps` to indices into the calls that were passed to `Problem::new`.
+    /// Converts each step to the index of its call in the slice that was passed to `Problem::new`.
     pub fn call_indices(&self, steps: &[Step]) -> Vec<usize> {
         let mut used = vec![0; self.optional.len()];
         let call = |step: &Step| match *step {
@@ -189,26 +195,32 @@ impl Problem {
     }
 }
 
-/// Groups the observable unanswered calls into classes. A call A is observable if some call B needs
-/// the state that A sets, and B could take effect after A. B must be answered or must itself be
-/// observable.
+/// Groups the observable unanswered calls into classes. Each element of `unanswered` is
+/// `(operation, invocation time, call index)`.
+///
+/// A call A is *observable* if another call B expects the state that A writes, and B could take
+/// effect after A. B must be either an answered call or an observable unanswered call.
 fn observable_classes(
     required: &[RequiredCall],
     unanswered: Vec<(RegisterOp, usize, usize)>,
 ) -> Vec<OptionalClass> {
     let mut last_needed_at = BTreeMap::new();
     for call in required {
-        // The calls are sorted by return time, so the map ends up with each state's latest return.
+        // `required_value` is the state that a call expects. The calls are sorted by return time,
+        // so each state ends up with the latest return time of any call that expects it.
         if let Some(state) = call.op.required_value() {
             last_needed_at.insert(state, call.returned);
         }
     }
-    // Returns the last time at which another call can observe an unanswered call.
+    // Returns the last time at which another call can observe the unanswered call `op`, or `None`
+    // if no call can observe it.
     let last_observation =
         |last_needed_at: &BTreeMap<Symbol, usize>, op: RegisterOp, invoked: usize| {
             let deadline = last_needed_at.get(&op.written_value()?).copied();
             deadline.filter(|&deadline| invoked < deadline)
         };
+    // An observable compare-and-set expects a state too, which can make further calls observable.
+    // Repeat until nothing changes.
     loop {
         let mut is_fixed_point = true;
         for &(op, invoked, _) in &unanswered {

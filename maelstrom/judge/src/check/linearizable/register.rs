@@ -1,4 +1,5 @@
-//! Splits a history by key, and converts each key's operations into calls on a register.
+//! Splits a history by key, and treats each key as a register. Converts the operations on each key
+//! into *calls*, which are the input of the linearizability search.
 
 use super::Options;
 use super::drawing::format_millis;
@@ -8,8 +9,8 @@ use crate::check::interner::Interner;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The symbol (the interned number) of the register's initial value. That value is `nil` unless
-/// `Options::initial` sets another.
+/// The search represents each value by a small integer, its *symbol*. This is the symbol of the
+/// register's initial value, which is `nil` by default but can be set in `Options::initial`.
 pub(crate) const NIL: Symbol = 0;
 
 /// The history of one key.
@@ -17,13 +18,16 @@ pub(crate) const NIL: Symbol = 0;
 pub(super) struct KeyHistory<'a> {
     pub history: &'a History,
     pub key: &'a Value,
-    /// Every invocation, with its completion if it has one, in order.
+    /// All operations on the key, in invocation order. Each is an invocation and its completion, if
+    /// any.
     pub operations: Vec<(&'a Operation, Option<&'a Operation>)>,
-    /// The operations that a linearization must explain. Their times are indices into the history.
+    /// The operations that constrain the register, as calls. A call uses history indices as its
+    /// invocation and return times.
     pub calls: Vec<Call>,
-    /// The interned values.
+    /// The mapping between values and their symbols.
     pub symbols: Interner<'a>,
-    /// Whether a read of `nil` means that the register was empty.
+    /// Whether a read that returns `nil` proves that the register was empty. If false, such a read
+    /// is valid in any state.
     pub nil_is_a_value: bool,
     /// The first operation that is not a valid register operation.
     pub unsupported: Option<&'a Operation>,
@@ -48,7 +52,7 @@ pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<
     keys
 }
 
-/// Returns the register operations whose value has no key.
+/// Returns the invocations of `read`, `write` and `cas` whose value is not a `[key argument]` pair.
 pub(super) fn operations_without_key(history: &History) -> impl Iterator<Item = &Operation> {
     let invocations = history.clients().filter(|op| op.kind == Kind::Invoke);
     invocations.filter(|op| {
@@ -81,9 +85,8 @@ impl<'a> KeyHistory<'a> {
 
     fn add(&mut self, invocation: &'a Operation, completion: Option<&'a Operation>) {
         self.operations.push((invocation, completion));
-        // Three kinds of operations do not become calls, because they do not constrain the
-        // register: failed operations, reads without a response, and reads of `nil` (only if
-        // `nil_is_a_value` is false).
+        // Failed operations and reads without a response do not constrain the register, so they do
+        // not become calls. If `nil_is_a_value` is false, the same goes for reads of `nil`.
         let response = match completion.map(|op| op.kind) {
             Some(Kind::Fail) => return,
             Some(Kind::Ok) => completion,
@@ -120,8 +123,9 @@ impl<'a> KeyHistory<'a> {
         self.symbols.values[symbol as usize]
     }
 
-    /// Returns the failed operations as if they were calls that took effect. Skips an operation if
-    /// one of its values has no symbol, which means that no entry of `self.calls` uses the value.
+    /// Converts the failed `write` and `cas` operations into calls, as if they had succeeded. Skips
+    /// an operation if one of its values has no symbol. Such a value appears in none of
+    /// `self.calls`.
     pub fn failed_calls(&self) -> impl DoubleEndedIterator<Item = Call> {
         let symbol = |value: &Value| Some(self.symbols.get(value)? as Symbol);
         self.operations
@@ -142,7 +146,7 @@ impl<'a> KeyHistory<'a> {
             })
     }
 
-    /// Returns the last operation that completed `ok` before the history index `end_index`.
+    /// Returns the last `ok` completion before the history index `end_index`.
     pub fn previous_ok(&self, end_index: usize) -> Option<&Operation> {
         let completions = self
             .operations

@@ -1,8 +1,8 @@
-//! Builds the results map of one key, with the same field names as Knossos, Jepsen's
-//! linearizability checker.
+//! Reports the result of checking one key, which holds a register. The report is an EDN map with
+//! the same fields as a report from Knossos, Jepsen's linearizability checker.
 //!
 //! In Knossos, a *configuration* is a state of the register together with the operations that are
-//! still pending. A *path* is a sequence of operations that ends in an illegal one.
+//! still pending. A *path* is a sequence of operations whose last operation is illegal.
 
 use super::KeyAnalysis;
 use super::explain::Explanation;
@@ -12,10 +12,11 @@ use crate::check::{Analysis, CheckerError, Contradiction, Flaw, Verdict};
 use crate::edn::Value;
 use crate::history::Operation;
 
-/// The maximum number of configurations or paths in a results map.
+/// A report lists at most this many configurations, and at most this many paths.
 const MAX_EXAMPLES: usize = 10;
 
-/// Reports a linearizable key. `order` is the linearization, if it is known.
+/// Returns the report for a key whose history is linearizable. `order` is the linearization, as
+/// indices into `key.calls`, or `None` if the linearization is unknown.
 pub(super) fn linearizable(key: &KeyHistory<'_>, order: Option<&[usize]>) -> KeyAnalysis {
     let configs = order.map(|order| final_configuration(key, order));
     let linearizable = Value::map([
@@ -30,8 +31,9 @@ pub(super) fn linearizable(key: &KeyHistory<'_>, order: Option<&[usize]>) -> Key
     }
 }
 
-/// Returns the configuration at the end of a linearization: the state, the last answered operation,
-/// and the unanswered operations that the linearization leaves out.
+/// Returns the configuration at the end of a linearization. It holds the register's state and the
+/// last operation that returned. Its pending operations are those that never returned and are not
+/// in the linearization.
 fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
     let state = order.iter().fold(NIL, |state, &call| {
         let next = key.calls[call].op.step(state);
@@ -61,8 +63,10 @@ fn configuration_edn(
     ])
 }
 
-/// Reports a key that is not linearizable.
+/// Returns the report for a key whose history is not linearizable.
 pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAnalysis {
+    // `stuck` is the call that cannot be linearized. `calls` are the calls that prove the
+    // violation, and `states` are the values that the register could have held before `stuck`.
     let Explanation {
         text,
         calls,
@@ -118,7 +122,7 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
     }
 }
 
-/// Reports a key for which the search exhausted its budget. The message includes the budget.
+/// Returns the report for a key whose check reached no verdict within `budget` configurations.
 pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     let unanswered = key
         .calls
@@ -133,7 +137,8 @@ pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     ))
 }
 
-/// Reports a key with an operation that registers do not support.
+/// Returns the report for a key that cannot be checked, because `operation` is not a register
+/// operation.
 pub(super) fn not_a_register(key: &KeyHistory<'_>, operation: &Operation) -> KeyAnalysis {
     unknown_verdict(format!(
         "key {} is undecided: a register has no operation {}",
@@ -159,7 +164,8 @@ fn knossos_record(name: &str, field: &str, value: Value) -> Value {
     Value::Tagged(Box::new((format!("knossos.model.{name}"), fields)))
 }
 
-/// Returns the operation at `index` as EDN, with the key removed from its value.
+/// Returns the operation at history index `index` as EDN. The operation's value is a pair
+/// `[key argument]`, and only the argument is kept.
 fn operation_edn(key: &KeyHistory<'_>, index: usize) -> Option<Value> {
     let op = key.history.get(index)?;
     let argument = key_and_argument(&op.value).map(|(_, argument)| argument.clone());

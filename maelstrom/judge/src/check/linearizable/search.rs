@@ -4,14 +4,18 @@
 //! Lowe's memoization of dead ends ("Testing for linearizability", 2017).
 //!
 //! The search *places* one call after another in the linearization. A *configuration* is a state of
-//! the search: the calls placed so far and the register's resulting value. An *unanswered* call may
-//! or may not have taken effect, and it is *spent* once the search has placed it.
+//! the search: the calls placed so far and the register's resulting value. A *move* leads from one
+//! configuration to the next by placing one or more calls.
 //!
-//! Spending more calls leaves the search fewer options. Every combination of spent calls could be a
-//! separate dead end, so this implementation stores each dead end with its *cause*: the minimum
-//! number of spent calls, per class of equal calls, that makes the configuration fail. If the
-//! search reaches the same configuration with at least those calls spent, it backtracks at once. If
-//! the cause is empty, the configuration is a dead end regardless of the spent calls.
+//! An *answered* call has returned, and must be placed. An *unanswered* call may or may not have
+//! taken effect, so placing it is optional. An unanswered call is *spent* once the search has
+//! placed it. Equal unanswered calls form a *class*.
+//!
+//! The more calls are spent, the fewer options the search has left. Recording a separate dead end
+//! for every combination of spent calls would be wasteful, so each dead end is stored with its
+//! *cause*. The cause holds one count per class. If at least that many calls of each class are
+//! spent, the configuration is known to fail, and the search backtracks at once. An empty cause
+//! means that the configuration fails no matter which calls are spent.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +28,8 @@ use super::problem::{Problem, Step};
 /// How a search ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// The calls are linearizable. Contains the linearization, if it is known.
+    /// The calls are linearizable. Contains the linearization, or `None` if the verdict came from
+    /// an algorithm that does not construct one.
     Linearizable(Option<Vec<Step>>),
     /// The calls are not linearizable.
     NotLinearizable(Frontier),
@@ -32,13 +37,13 @@ pub(super) enum Outcome {
     Undecided,
 }
 
-/// The furthest point that the search reached. In return order, every answered call before index
-/// `layer` can be linearized, but the call at that index cannot.
+/// The furthest point that the search reached. Consider the answered calls in the order in which
+/// they returned. The first `layer` calls can be linearized, but the next call cannot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Frontier {
-    /// The index, in return order, of the answered call that cannot be placed.
+    /// The number of calls that can be linearized, which is also the index of the next call.
     pub layer: u32,
-    /// The register's possible values just before that call.
+    /// The register's possible values just before that next call.
     pub states: BTreeSet<Symbol>,
 }
 
@@ -58,7 +63,8 @@ impl Frontier {
 }
 
 /// Decides whether the problem's calls can be linearized from at least one of the register values
-/// in `initial_states`. Examines or compares at most about `budget` configurations.
+/// in `initial_states`. The search gives up after about `budget` units of work. Visiting a
+/// configuration costs one unit, and so does comparing it with a known dead end.
 pub(super) fn search(
     problem: &Problem,
     initial_states: impl IntoIterator<Item = Symbol>,
@@ -102,11 +108,12 @@ struct Search<'a> {
     path: Vec<Frame>,
     /// The starting points that have not been tried yet, one per initial state.
     roots: Vec<Move>,
-    /// The dead ends. Each entry holds its cause instead of all its spent calls.
+    /// The known dead ends, each stored with its cause.
     dead_ends: DominanceCache,
     frontier: Frontier,
     budget: usize,
-    /// The budget used so far, excluding the comparisons in `dead_ends`.
+    /// The budget used so far, excluding comparisons with dead ends. `dead_ends` counts those
+    /// separately.
     effort: usize,
 }
 
@@ -114,16 +121,17 @@ struct Search<'a> {
 struct Frame {
     /// The move that led to this configuration.
     last_move: Move,
-    /// The untried moves. Moves with unanswered calls are added after all others have failed.
+    /// The moves that have not been tried yet. Moves that spend unanswered calls are added only
+    /// after all other moves have failed.
     moves: Vec<Move>,
+    /// Whether the moves that spend unanswered calls have been added to `moves`.
     tried_unanswered: bool,
-    /// The cause of the failures so far. Whenever at least these unanswered calls are spent, every
-    /// move tried from this frame fails or is unavailable.
+    /// The combined cause of this frame's failed moves. If at least this many calls of each class
+    /// are spent, every move tried so far fails or is unavailable.
     cause: ClassCounts,
 }
 
 impl Search<'_> {
-    /// Returns the remaining budget.
     fn remaining_budget(&self) -> usize {
         let total_effort = self.effort + self.dead_ends.comparisons();
         self.budget.saturating_sub(total_effort)
@@ -153,6 +161,8 @@ impl Search<'_> {
             self.effort += paths.effort;
             frame.moves = paths.moves;
             frame.tried_unanswered = true;
+            // Some moves were unavailable because too many calls of a class were already spent. Add
+            // those counts to the cause.
             for (class, count) in paths.blocking_limits.iter() {
                 frame.cause.raise(class, count);
             }
@@ -160,8 +170,8 @@ impl Search<'_> {
         self.roots.pop()
     }
 
-    /// Pushes a configuration onto the stack, unless it is a known dead end. The configuration
-    /// cannot already be on the stack, because every move places an answered call.
+    /// Pushes a configuration onto the stack, unless it is a known dead end. No check for cycles is
+    /// needed, because every move places one more answered call.
     fn push_frame(&mut self, last_move: Move) {
         if let Some(cause) = self.dead_ends.find_dominating(self.problem, &last_move.to) {
             self.propagate_cause(&cause, &last_move.steps);

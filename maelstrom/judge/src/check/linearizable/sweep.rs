@@ -1,14 +1,17 @@
 //! A breadth-first search that is good at proving that no linearization exists.
 //!
 //! This search, the *sweep*, is Lowe's just-in-time graph search ("Testing for linearizability",
-//! 2017). It visits every reachable configuration (search state), layer by layer. Layer *k* holds
-//! the configurations that have linearized the first *k* answered calls in return order, but not
-//! the next one. A layer is dropped once it has been expanded.
+//! 2017). It visits every reachable *configuration* (search state), layer by layer.
 //!
-//! The sweep has one advantage over the depth-first search, which must explore a dead end before it
-//! can prune similar configurations. The sweep holds all configurations of a layer at once. It can
-//! therefore discard a configuration unexplored if another one *dominates* it: the other one got as
-//! far with fewer unanswered calls (calls that may or may not have taken effect).
+//! A call is *answered* if it has returned. An *unanswered* call may or may not have taken effect.
+//! The answered calls are sorted by return time. A configuration is in *layer k* if it has
+//! linearized the first *k* of these calls, but not the next one. The sweep frees a layer after it
+//! has expanded all configurations in that layer.
+//!
+//! One configuration *dominates* another if it got just as far but used fewer unanswered calls. The
+//! sweep holds all configurations of a layer at once, so it can discard a dominated configuration
+//! without exploring it. This is the sweep's advantage over the depth-first search, which must
+//! explore a dead end before it can prune similar configurations.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +22,8 @@ use super::register::NIL;
 use super::search::{Frontier, Outcome};
 
 /// Decides linearizability like [`search`](super::search::search()), but does not return a
-/// linearization.
+/// linearization. `reuse_limit` says how often an unanswered call may take effect. The sweep gives
+/// up when its effort reaches `budget`.
 pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -> Outcome {
     let mut layers: BTreeMap<u32, Layer> = BTreeMap::new();
     let mut frontier = Frontier::default();
@@ -40,7 +44,8 @@ pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -
             effort += layer.remove().seen.comparisons();
             continue;
         };
-        // Skip the configuration if a dominating one has replaced it since it was added.
+        // Skip the configuration if it is no longer in `seen`. That happens if a dominating
+        // configuration has been added in the meantime.
         if layer.get().seen.contains_exactly(&config) {
             frontier.record_visit(&config);
             moves = problem.moves(&config);

@@ -1,16 +1,19 @@
-//! A fast check for registers whose written values are all distinct. The reads then determine the
-//! order of the writes, so no search is needed.
+//! A fast linearizability check for a register to which no value is written twice. In such a register, the reads
+//! determine the order of the writes, so no search is needed.
 //!
-//! In any linearization, the call that sets a value and all reads of that value are contiguous. If
-//! compare-and-set operations link several values into a chain, the calls on all those values are
-//! contiguous too. Such a group of calls is a *block*. Block A must precede block B if some call in
-//! A returned before some call in B was invoked. A linearization exists if and only if no two
-//! blocks must each precede the other. See Gibbons and Korach, "Testing Shared Memories", 1997.
-//! That paper calls a write with its reads a cluster, and blocks extend this idea to
-//! compare-and-set. The check costs one sort.
+//! A *call* is one operation on the register. In any linearization, the call that sets a value is directly followed by
+//! all reads of that value. Compare-and-set operations can link several values into a chain, and the calls on all those
+//! values are then contiguous too. Such a contiguous group of calls is a *block*.
 //!
-//! An unanswered call (one with an unknown outcome) must have taken effect if another call observed
-//! its value. Otherwise it can be ignored.
+//! Block A must precede block B if some call in A returned before some call in B was invoked. Two blocks are
+//! *interleaved* if each must precede the other. The blocks can be linearized if and only if no two of them are
+//! interleaved. Checking this condition costs one sort.
+//!
+//! See Gibbons and Korach, "Testing Shared Memories", 1997. In that paper, a write and its reads form a "cluster".
+//! Blocks extend that idea to compare-and-set.
+//!
+//! A call is *unanswered* if its outcome is unknown. If another call observed the value that an unanswered call sets,
+//! the unanswered call must have taken effect. Otherwise the unanswered call can be ignored.
 
 mod prefix;
 
@@ -21,39 +24,40 @@ use super::problem::Call;
 use super::register::NIL;
 use prefix::Prefix;
 
-/// The calls on a register whose written values are all distinct.
+/// The calls on a register to which no value is written twice. Each call is identified by its index in `calls`.
 pub(super) struct UniqueWrites<'a> {
     calls: &'a [Call],
-    /// The call that sets each value, or `None` if no call sets it.
+    /// For each value, the call that sets it, or `None` if no call sets it.
     setters: Vec<Option<usize>>,
 }
 
-/// A pair of calls in which the first returned before the second began.
+/// A pair of calls. The first call returned before the second call was invoked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Precedes(pub usize, pub usize);
 
-/// The reason why calls cannot be ordered.
+/// The reason why a set of calls cannot be linearized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reason {
-    /// The call needs a value, but no call that sets the value had been invoked.
+    /// The call observed a value, but no call that sets this value had been invoked yet.
     NeverSet(usize),
-    /// Both calls replaced the same value.
+    /// Two compare-and-set calls both replaced the same value.
     ReplacedTwice([usize; 2]),
-    /// The calls form a cycle: each needs the value that another one sets.
+    /// Compare-and-set calls form a cycle: each call replaces the value that the next call sets.
     Cycle,
-    /// The values require the second call to come first, which contradicts the real-time order.
+    /// The values show that the second call of the pair took effect first, which contradicts the real-time order.
     OrderInverted(Precedes),
-    /// Two blocks must each precede the other.
+    /// Two blocks are interleaved: each must precede the other.
     Interleaved([Precedes; 2]),
 }
 
-/// A set of calls that cannot be ordered, given that no other calls set their values.
+/// A set of calls that cannot be linearized. The other calls cannot resolve the conflict, because each value is set by
+/// at most one call.
 #[derive(Clone, Debug)]
 pub(super) struct Conflict {
     pub reason: Reason,
     /// The calls, in invocation order.
     pub calls: Vec<usize>,
-    /// The return time and the index of the call that returned last.
+    /// The return time and the index of whichever call returned last.
     last_return: (usize, usize),
 }
 
@@ -66,25 +70,25 @@ pub(super) struct Violation {
     pub conflict: Conflict,
 }
 
-/// A group of calls that are contiguous in any linearization. The times in this struct are the
-/// calls' times plus 1, so that the initial value can be set at time 0.
+/// A group of calls that are contiguous in any linearization. All times in this struct are shifted by +1. This reserves
+/// time 0 for the moment at which the register gets its initial value.
 #[derive(Clone, Copy, Debug)]
 struct Block {
-    /// The first value in the block's chain of values. It is either the initial value or was set by
-    /// a write.
+    /// The first value in the block's chain of values. It is either the register's initial value or the value of a
+    /// plain write.
     first: Symbol,
-    /// The last value.
+    /// The last value in the chain.
     last: Symbol,
-    /// The time of the earliest return, and the call that returned. In the block of the initial
-    /// value, this is time 0 without a call.
+    /// The earliest return in the block, as a time and a call. For the block that starts with the initial value, this
+    /// is `(0, None)`.
     returned: (usize, Option<usize>),
-    /// The time of the latest invocation, and the call that was invoked.
+    /// The latest invocation in the block, as a time and a call.
     invoked: (usize, Option<usize>),
 }
 
 impl<'a> UniqueWrites<'a> {
-    /// Indexes the calls on a register that has `value_count` distinct values. Returns `None` if some
-    /// value may have been set twice.
+    /// Finds the call that sets each value. The history has `value_count` distinct values. Returns `None` if two calls
+    /// set the same value, or if a call sets the initial value again.
     pub fn new(calls: &'a [Call], value_count: usize) -> Option<UniqueWrites<'a>> {
         let mut setters = vec![None; value_count];
         for (index, call) in calls.iter().enumerate() {
@@ -104,11 +108,10 @@ impl<'a> UniqueWrites<'a> {
             Ok((prefix, blocks)) => return Ok(prefix.linearization(blocks)),
             Err(conflict) => conflict,
         };
-        // Find the first violation in time. Once the last call of a conflict has returned, the
-        // history is not linearizable. If the history is linearizable until just before that
-        // return, which is the usual case, that call is the first violation. Otherwise the shorter
-        // history has an earlier conflict, and the loop repeats with that conflict. Each iteration
-        // also halves the remaining time range, which bounds the number of iterations.
+        // Find the earliest violation. Once the conflict's last call has returned, the history is not linearizable.
+        // Usually the history is linearizable until just before that return, and that call is then the earliest
+        // violation. Otherwise the shorter history has an earlier conflict, and the loop repeats with that conflict.
+        // Each iteration also bisects the remaining time range, which bounds the number of iterations.
         let mut linearizable_until = 0;
         loop {
             let (returned, call) = conflict.last_return;
@@ -130,8 +133,8 @@ impl<'a> UniqueWrites<'a> {
         }
     }
 
-    /// Returns the history up to time `end` with its blocks, or a conflict if that part of the
-    /// history is not linearizable. Calls that returned later count as unanswered.
+    /// Returns the prefix of the history before time `end`, and the blocks of that prefix. Returns a conflict if the
+    /// prefix is not linearizable. A call that has not returned before `end` counts as unanswered.
     fn blocks_until(&self, end: usize) -> Result<(Prefix<'_>, Vec<Block>), Conflict> {
         let prefix = Prefix::new(self, end)?;
         let mut blocks = prefix.blocks()?;
@@ -143,8 +146,8 @@ impl<'a> UniqueWrites<'a> {
     }
 }
 
-/// Returns a table whose entry *n* holds the two blocks with the latest invocations among the first
-/// *n* of `blocks`, latest first.
+/// Finds the two most recently invoked blocks in every prefix of `blocks`. Entry `n` of the result covers
+/// `blocks[..n]`. It holds the index of the block with the latest invocation, followed by the index of the runner-up.
 fn latest_invoked_blocks(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
     let invoked = |block: Option<usize>| block.map(|block| blocks[block].invoked.0);
     let mut latest = vec![[None; 2]];
@@ -159,7 +162,7 @@ fn latest_invoked_blocks(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
     latest
 }
 
-/// Finds two blocks that must each precede the other. `blocks` must be sorted by earliest return.
+/// Finds two interleaved blocks. `blocks` must be sorted by earliest return.
 fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
     let latest = latest_invoked_blocks(blocks);
     (0..blocks.len()).find_map(|index| {
@@ -171,7 +174,7 @@ fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
     })
 }
 
-/// Returns the values that the register can hold after some linearization of all blocks.
+/// Returns every value that the register can hold at the end of a linearization of `blocks`.
 fn last_values(blocks: &[Block]) -> BTreeSet<Symbol> {
     let latest = latest_invoked_blocks(blocks)[blocks.len()];
     let may_be_last = |&index: &usize| {

@@ -1,10 +1,12 @@
 //! Finds the shortest time span of a history, called a *window*, that proves a linearizability
 //! violation.
 //!
-//! A window is a proof by itself if its operations cannot be ordered *regardless* of the register's
-//! earlier value. This must hold even if calls that started earlier may take effect anywhere inside
-//! the window. Most anomalies have such a window of two or three operations, even in a long
-//! history: for example a write and the read that missed it.
+//! A window proves the violation by itself if its operations cannot be linearized even under two
+//! generous assumptions. First, the register may hold any value when the window starts. Second,
+//! calls that were already in progress may take effect anywhere inside the window.
+//!
+//! Even in a long history, most anomalies have such a window with only two or three operations. An
+//! example is a write, followed by a read that missed it.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +15,8 @@ use super::problem::{Call, Problem};
 use super::register::NIL;
 use super::search::{Outcome, search};
 
-/// A value that appears in no operation. As a window's initial value, it stands for all values that
-/// no call in the window requires.
+/// A value that appears in no operation. All initial values that no call in the window expects are
+/// equivalent, so the search tries only this value in their place.
 const UNUSED_VALUE: Symbol = Symbol::MAX;
 
 /// The search budget per window, in configurations (search states). A proof that needs a larger
@@ -24,24 +26,26 @@ const BUDGET: usize = 20_000;
 /// The maximum length of a window, in operations.
 const MAX_LENGTH: usize = 32;
 
-/// Operations that cannot be ordered.
+/// A set of calls that cannot be linearized. Each call is an index into the history's calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Window {
-    /// The calls that were invoked and answered inside the window, in invocation order. The last of
-    /// them to return is the call that cannot be linearized.
+    /// The calls that were invoked and answered inside the window, in invocation order. The call
+    /// with the latest return time is the one that cannot be linearized.
     pub calls: Vec<usize>,
-    /// The calls that were invoked before the window or not answered by its end. They may take
-    /// effect before, inside or after the window, or never.
+    /// The calls that overlap the window only in part: they were invoked before its start, or were
+    /// still unanswered at its end. They may take effect at any time, or never.
     pub indeterminate: Vec<usize>,
     /// Whether the window starts at the beginning of the history, where the register is nil.
     /// Otherwise, the register may hold any value when the window starts.
     pub from_start: bool,
 }
 
-/// Finds the shortest window that proves the violation and ends when `stuck`, the call that cannot
-/// be linearized, returns. Reads that the proof does not need are removed from the window, and so
-/// are indeterminate calls that no call could observe. Returns `None` if there is no such window
-/// within the length limit.
+/// Finds the shortest window that proves the violation. `stuck` is the index of the call that
+/// cannot be linearized, and the window ends when that call returns. Returns `None` if no window of
+/// up to `MAX_LENGTH` operations is a proof.
+///
+/// The result omits reads that the proof does not need. It also omits indeterminate calls whose
+/// effect no other call could observe.
 pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let end = calls[stuck]
         .returned
@@ -55,7 +59,8 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let mut returns: Vec<usize> = returns.filter(|&time| time <= end).collect();
     returns.sort();
     let mut window = (1..=returns.len().min(MAX_LENGTH)).find_map(|length| {
-        // Start just after the last return that is outside the window.
+        // The window covers the last `length` returns, so it starts just after the preceding
+        // return.
         let start = returns
             .len()
             .checked_sub(length + 1)
@@ -72,6 +77,8 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
             }
         }
     }
+    // Keep only the observable indeterminate calls. `Problem::new` drops the rest, and groups equal
+    // calls into classes.
     let problem = window.to_problem(calls, None);
     let call_indices = [window.calls.as_slice(), &window.indeterminate].concat();
     let members = problem.optional.iter().flat_map(|class| &class.members);
@@ -108,7 +115,7 @@ impl Window {
         }
     }
 
-    /// Returns whether the operations could be ordered if `extra_call` were allowed to take effect.
+    /// Returns whether the window could be linearized if `extra_call` were allowed to take effect.
     pub fn is_linearizable_with(&self, calls: &[Call], extra_call: Call) -> bool {
         let window_calls = self.calls.iter().map(|&call| calls[call]);
         let start = window_calls.clone().map(|call| call.invoked).min();
@@ -134,7 +141,8 @@ impl Window {
         Problem::new(&window_calls)
     }
 
-    /// Returns whether the operations cannot be ordered, even if `extra_call` may take effect.
+    /// Returns whether the search proves that the window is not linearizable. The search may also
+    /// let `extra_call` take effect.
     fn is_violation(&self, calls: &[Call], extra_call: Option<Call>) -> bool {
         let problem = self.to_problem(calls, extra_call);
         let mut states = BTreeSet::from([NIL]);

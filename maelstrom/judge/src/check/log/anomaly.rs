@@ -1,7 +1,8 @@
 //! The anomalies that the checker for Kafka-style logs detects.
 //!
-//! Each key has its own log. Clients *send* messages to it and *poll* messages from it. The *index*
-//! of an offset is its rank among all observed offsets of the same key.
+//! Each key has its own log. Clients *send* messages to a log, and *poll* the log to read messages.
+//! Offsets may have gaps, so the checker numbers the observed offsets of each key consecutively. An
+//! offset's number is called its *index*.
 
 use std::collections::BTreeMap;
 
@@ -9,52 +10,53 @@ use super::cycle::Edge;
 use super::parsed::{Key, Message, OpId};
 use crate::check::Flaw;
 
-/// A class of anomalies, named as in Jepsen. The variants are in the ASCII order of Jepsen's names.
-/// `Unreached`, which Jepsen lacks, comes last.
+/// A type of anomaly, named as in Jepsen. The variants are sorted by their Jepsen names, in ASCII
+/// order. `Unreached` has no counterpart in Jepsen, and comes last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum ErrorType {
-    /// A poll returned a message whose send failed.
+    /// A poll returned a message even though the message's `send` operation failed.
     G1a,
-    /// A cycle of transactions, each of which polled a message that the previous one sent.
+    /// A cycle in which each transaction polled a message that the previous transaction sent.
     G1c,
-    /// Like `G1c`, but the cycle includes real-time edges: a message was polled before its send
-    /// began.
+    /// Like `G1c`, but the cycle includes real-time edges. For example, a message was polled before
+    /// its `send` operation began.
     G1cRealtime,
     /// The dependency graph contains a cycle of the kind [`ErrorType::G1c`]. This violates PL-2,
     /// Adya's name for read committed.
     Pl2CycleExists,
-    /// A message is at several offsets of its key.
+    /// The same message appears at several offsets in one log.
     Duplicate,
     /// There are no dependencies between operations, so nothing was tested.
     EmptyTransactionGraph,
     /// An offset holds several messages.
     InconsistentOffsets,
-    /// Within one operation, a poll goes backward or repeats a message. The prefix `Int` means
-    /// internal to one operation.
+    /// Within one operation, a poll goes backward or repeats a message. In this and the following
+    /// names, `Int` is short for "internal".
     IntNonmonotonicPoll,
-    /// Within one operation, sends go backward in the log.
+    /// Within one operation, a later message is sent to an earlier position in the log.
     IntNonmonotonicSend,
     /// Within one operation, a poll skips messages.
     IntPollSkip,
-    /// Other clients' messages appear between two messages that were sent by the same operation.
+    /// One operation sent two messages, and other clients' messages lie between them in the log.
     IntSendSkip,
-    /// A committed message was never read, although later messages of its key were.
+    /// A committed message was never polled, but a later message in the same log was polled.
     LostWrite,
-    /// A poll starts at or before the last message of the same process's previous poll.
+    /// A process polled twice, and the second poll started at or before the last message of the
+    /// first poll.
     NonmonotonicPoll,
-    /// A process's sends go backward in the log.
+    /// A process sent two messages, and the later message has an earlier position in the log.
     NonmonotonicSend,
     /// A process skips messages between two consecutive polls.
     PollSkip,
-    /// A transaction polled its own message.
+    /// A transaction polled a message that it had sent itself.
     PrecommittedRead,
     /// The dependency graph contains a cycle of the kind [`ErrorType::G1cRealtime`].
     StrongPl2CycleExists,
-    /// Acknowledged messages that no process had polled by the end of the run.
+    /// Some acknowledged messages had not been polled by any process when the run ended.
     Unseen,
-    /// Acknowledged messages that a client did not receive when it read each log from the beginning
-    /// at the end of the run, although other clients polled them.
+    /// At the end of the run, a client read each log from the beginning, but missed some
+    /// acknowledged messages. Other clients did poll those messages.
     Unreached,
 }
 
@@ -84,7 +86,7 @@ impl ErrorType {
         }
     }
 
-    /// Returns the general category of this type.
+    /// Returns the general category of this error type, such as lost or duplicated data.
     pub(super) fn flaw(self) -> Flaw {
         match self {
             ErrorType::LostWrite | ErrorType::Unreached | ErrorType::Unseen => Flaw::Lost,
@@ -95,8 +97,8 @@ impl ErrorType {
         }
     }
 
-    /// Returns whether this type is usually a consequence of another anomaly. For example, a lost
-    /// message also shows up as skipped and as unseen.
+    /// Returns whether this error type is usually a consequence of another anomaly. For example, a
+    /// lost message often causes `PollSkip` and `Unseen` errors too.
     pub fn is_consequence(self) -> bool {
         use ErrorType::{IntPollSkip, NonmonotonicPoll, PollSkip, Unreached, Unseen};
         matches!(
@@ -113,8 +115,8 @@ impl ErrorType {
         matches!(self, EmptyTransactionGraph | LostWrite | Unreached | Unseen)
     }
 
-    /// Returns whether this type makes a run invalid. `int-send-skip` does not, because the sends
-    /// of different clients may interleave.
+    /// Returns whether this error type makes a run invalid. The only harmless type is
+    /// `IntSendSkip`, because messages from different clients are allowed to interleave.
     pub fn invalidates(self) -> bool {
         self != ErrorType::IntSendSkip
     }
@@ -125,8 +127,8 @@ impl ErrorType {
 pub(super) enum Anomaly {
     /// An anomaly in a single log.
     Violation(Violation),
-    /// The acknowledged messages that no successful poll returned, grouped by key and sorted by
-    /// value.
+    /// The acknowledged messages that no successful poll returned. They are grouped by key, and
+    /// each group is sorted by value.
     Unseen(Vec<(Key, Vec<Message>)>),
     /// A cycle of dependencies between operations.
     Cycle(Vec<Edge>),
@@ -142,8 +144,8 @@ pub(super) struct Violation {
     pub(super) key: Key,
     /// The affected messages.
     pub(super) messages: Vec<Message>,
-    /// The operations that prove the anomaly. If these include the sends of `messages`, the sends
-    /// come first.
+    /// The operations that prove the anomaly. If the list includes the operations that sent
+    /// `messages`, those operations come first.
     pub(super) ops: Vec<OpId>,
     pub(super) kind: ViolationKind,
 }
@@ -151,20 +153,20 @@ pub(super) struct Violation {
 /// The details of a violation. Below, "the last operation" is the last entry of `Violation::ops`.
 #[derive(Clone, Debug)]
 pub(super) enum ViolationKind {
-    /// All of `Violation::messages` are at the same offset, which has this index.
+    /// All of `Violation::messages` are at the same offset. `index` is the index of that offset.
     Conflict { index: usize },
     /// The message is at several offsets.
     Duplicate { offsets: Vec<i64> },
     /// The last operation polled an aborted or uncommitted message.
     Dirty,
-    /// No operation read the message at `index`, but the last operation read the message at
-    /// `max_read_index`.
+    /// No operation polled the message at `index`, but the last operation polled a later message,
+    /// at `max_read_index`.
     Lost { index: usize, max_read_index: usize },
-    /// One operation or one process polled (or sent) two messages in a row, but the index changed
-    /// by `delta` instead of 1.
+    /// Two messages were polled (or sent) in a row, either within one operation or by one process.
+    /// The index should have increased by 1, but it changed by `delta`.
     Jump { delta: i64 },
-    /// A reader that started from the beginning never received the messages, although other clients
-    /// polled them. The last operation is the reader's final poll.
+    /// A client read the log from the beginning, but never received `Violation::messages`. Other
+    /// clients did poll those messages. The last operation is the reading client's final poll.
     Unreached,
 }
 
@@ -182,8 +184,8 @@ impl Anomaly {
         }
     }
 
-    /// Returns this anomaly's contribution to the error count. That is the number of messages for
-    /// unseen or unreached messages, and 1 otherwise.
+    /// Returns how many errors this anomaly counts as. `Unseen` and `Unreached` anomalies count as
+    /// one error per message. Any other anomaly counts as a single error.
     fn count(&self) -> usize {
         match self {
             Anomaly::Violation(violation) if matches!(violation.kind, ViolationKind::Unreached) => {

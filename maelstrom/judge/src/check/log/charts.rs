@@ -1,4 +1,5 @@
-//! The charts for a log workload's report, which show how far the consumers lagged behind.
+//! Builds charts for workloads with Kafka-style logs. The charts show how far the consumers lagged
+//! behind the producers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +8,9 @@ use super::lag;
 use super::parsed::ParsedHistory;
 use crate::chart::{Chart, Series};
 
-/// Returns charts of the poll lag and of the number of messages that no poll had returned yet.
+/// Returns two line charts. The first shows the *lag* of each poll, which is the age of the oldest
+/// message that the poll missed. The second shows how many acknowledged messages had not been
+/// polled yet.
 pub(super) fn build_charts(parsed: &ParsedHistory) -> Vec<Chart> {
     let in_seconds = |(time, lag): &(Duration, Duration)| (*time, lag.as_secs_f64());
     let line_chart = |title: &str, unit: &str, points, stepped| Chart::Lines {
@@ -38,14 +41,15 @@ pub(super) fn build_charts(parsed: &ParsedHistory) -> Vec<Chart> {
     ]
 }
 
-/// Returns the number of unseen messages over time, with one point per change. A message is
-/// *unseen* if it has been acknowledged but no poll has returned it yet.
+/// Returns the number of unseen messages over time, with a point for each time at which the number
+/// changes. A message is *unseen* from the acknowledgment of its send until the first poll that
+/// returns it.
 fn unseen_counts(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
     let mut changes: BTreeMap<Duration, f64> = BTreeMap::new();
     for message in parsed.keys.iter().flat_map(|key| &key.messages) {
         let times = [message.first_ack, message.first_read];
         let times = times.map(|op| Some(parsed.ops[op?].completion.time));
-        // A message that was polled before its acknowledgement is never unseen.
+        // A message that was polled before its send was acknowledged never counts as unseen.
         if let [Some(acked_at), poll_time] = times
             && poll_time.is_none_or(|polled_at| polled_at > acked_at)
         {

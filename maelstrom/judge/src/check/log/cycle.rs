@@ -1,5 +1,7 @@
-//! Detects circular information flow: cycles of write-read edges (one operation polled a message
-//! that another sent) and real-time edges (one operation began after another completed).
+//! Detects circular information flow, that is, cycles in the dependency graph of the operations.
+//!
+//! The graph has two kinds of edges. A *write-read* edge from A to B means that B polled a message
+//! that A sent. A *real-time* edge from A to B means that A succeeded before B began.
 
 use super::Rules;
 use super::anomaly::{Anomalies, Anomaly, ErrorType};
@@ -15,17 +17,20 @@ use crate::history::Kind;
 pub(super) struct Edge {
     pub(super) from: OpId,
     pub(super) to: OpId,
-    /// The message that `from` sent and `to` polled. `None` denotes a real-time edge: `to` began
-    /// after `from` was acknowledged.
+    /// For a write-read edge, the message that `from` sent and `to` polled. For a real-time edge,
+    /// `None`.
     pub(super) message: Option<(Key, Message)>,
 }
 
-/// Reports each strongly connected component of the dependency graph, together with one of its
-/// short cycles. A cycle of only write-read edges (`G1c`) is preferred to a cycle that needs
-/// real-time edges (`G1cRealtime`). Under Jepsen's rules, also reports a history that has
-/// operations but no dependencies.
+/// Reports each cyclic strongly connected component of the dependency graph, and one short cycle
+/// within that component. The reported cycle consists only of write-read edges (`G1c`) if possible.
+/// Otherwise, the cycle includes real-time edges (`G1cRealtime`).
+///
+/// With `Rules::Jepsen`, it is also an error if a history has operations but the graph has no
+/// edges.
 pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     let ops = &parsed.ops;
+    // Pass each operation's start and end to `RealTime`, as history indices.
     let real_time = RealTime::new(ops.iter().map(|op| match op.kind {
         _ if !op.is_transaction() => (0, None),
         Kind::Ok => (op.invocation.index, Some(op.completion.index)),
@@ -36,8 +41,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         let op = &ops[reader];
         for (writer, _) in polled_messages(parsed, reader) {
             // To keep the graph small, omit a write-read edge that a real-time edge already
-            // implies. But keep the edge if the reader also sends, because the edge could then be
-            // part of a cycle of only write-read edges.
+            // implies. The exception is a reader that also sends messages, because its edge could
+            // be part of a pure write-read cycle.
             if !op.sends.is_empty() || !ops[writer].precedes(op) {
                 add_edge(writer, Relation::Wr);
             }
@@ -55,13 +60,14 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         });
         let mut write_read_edges: Vec<(usize, usize)> = write_reads.collect();
         let mut search_edges = write_read_edges.clone();
-        // First look for a cycle of only write-read edges. Such a cycle can only consist of
-        // transactions that both send and poll.
+        // First look for a pure write-read cycle. Every operation in such a cycle is a transaction
+        // that both sends and polls.
         let components =
             Components::from_edges(scc.len(), write_read_edges.iter().copied()).members;
         let component = components
             .into_iter()
             .filter(|component| component.len() > 1);
+        // The error types have Jepsen's names. PL-2 is Adya's name for Read Committed.
         let (cycle_error, component_error, members) = match component.min_by_key(Vec::len) {
             Some(component) => {
                 let is_member = |position: &usize| component.binary_search(position).is_ok();
@@ -70,8 +76,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
             }
             None => {
                 real_time.for_each_edge(&scc, |first, second| search_edges.push((first, second)));
-                // Add a direct real-time edge wherever a message was polled before its send began,
-                // because that edge gives the shortest possible cycle.
+                // If a poll completed before the send of its message began, add a real-time edge
+                // directly from the poll to the send. That edge closes the shortest possible cycle.
                 let op = |position: usize| &ops[scc[position]];
                 let reversed_edges = write_read_edges
                     .iter()
@@ -99,8 +105,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     }
 }
 
-/// Returns the messages that an operation polled from other operations, each paired with its
-/// sender.
+/// Returns the messages that `reader` polled, each paired with the operation that sent it. Omits
+/// the messages that `reader` sent itself.
 fn polled_messages(
     parsed: &ParsedHistory,
     reader: OpId,
@@ -114,8 +120,8 @@ fn polled_messages(
     with_senders.filter(move |(writer, _)| *writer != reader)
 }
 
-/// Returns the edges of the cycle through the operations in `walk`. The first edge is the
-/// write-read edge from the last operation of `walk` to the first.
+/// Returns the edges of the cycle that visits the operations in `walk`. The result starts with the
+/// write-read edge that closes the cycle, which leads from the end of `walk` back to its start.
 fn cycle_edges(parsed: &ParsedHistory, walk: &[OpId]) -> Vec<Edge> {
     let mut edges: Vec<Edge> = Vec::new();
     for (&from, &to) in walk.iter().cycle().skip(walk.len() - 1).zip(walk) {

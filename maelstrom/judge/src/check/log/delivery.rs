@@ -1,6 +1,11 @@
-//! Checks that all messages that were sent to a log, and no others, are delivered. Detects phantoms
-//! (polled messages that nobody sent), aborted reads (polled messages whose send failed), lost
-//! writes, and messages that no poll had returned by the end of the run.
+//! Checks that the polls of a Kafka-style log return every message that was sent, and nothing else.
+//!
+//! The checks detect these anomalies:
+//!
+//! - A *phantom* is a polled message that nobody sent.
+//! - A *dirty read* is a poll that returned an uncommitted message, such as one whose send failed.
+//! - A *lost write* is a message that no poll returned, although a poll returned a later message with the same key.
+//! - An *unseen* message is an acknowledged message that no poll had returned by the end of the run.
 //!
 //! A message is *read* if a successful poll returned it. The *index* of an offset is its rank among
 //! all observed offsets of the same key.
@@ -21,7 +26,8 @@ pub(super) struct Phantom<'h> {
     key: &'h Value,
     message: &'h Value,
     offset: Option<i64>,
-    /// Whether the node returns `[message, offset]` instead of `[offset, message]`.
+    /// Whether the message only looks like a phantom because the node returns `[message, offset]` instead of
+    /// `[offset, message]`.
     is_reversed: bool,
 }
 
@@ -75,10 +81,11 @@ pub(super) fn find_phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>
     })
 }
 
-/// Returns whether polls return `[message, offset]` instead of `[offset, message]`. This is assumed
-/// if `example` and nearly all other polled pairs match an acknowledged send once their two fields
-/// are swapped. A few exceptions are allowed, because sends may have timed out or the log may have
-/// other bugs.
+/// Returns whether polls return `[message, offset]` instead of `[offset, message]`.
+///
+/// A polled pair *looks reversed* if swapping its two fields makes it match an acknowledged send. The function returns
+/// true if `phantom_record` and at least 90% of all polled pairs look reversed. It does not require 100%, because sends
+/// may have timed out or the log may have other bugs.
 fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) -> bool {
     let pairs = |logs: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey| {
         parsed
@@ -107,9 +114,8 @@ fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) ->
     is_reversed(key, example) && 10 * reversed_count >= 9 * polled_pairs().count()
 }
 
-/// Finds a key that a poll lists with no messages, and for which no other poll returned a message
-/// either. Jepsen's checker crashes on such a key, because it looks up the last message read at
-/// index -1.
+/// Finds a key that appears in poll results, but always with an empty list of messages. Jepsen's checker crashes on
+/// such a key: it looks up the key's last read message, and uses -1 as the index because there is none.
 pub(super) fn find_never_read_key(parsed: &ParsedHistory) -> Option<Uncheckable> {
     parsed.keys.iter().enumerate().find_map(|(key, info)| {
         let poll = info.first_poll?;
@@ -126,7 +132,8 @@ pub(super) fn find_never_read_key(parsed: &ParsedHistory) -> Option<Uncheckable>
     })
 }
 
-/// Finds polls that returned a message from a failed send or from the polling transaction itself.
+/// Finds dirty reads. A poll is dirty if it returned a message whose send failed (G1a), or a message that the poll's
+/// own transaction sent (a precommitted read).
 pub(super) fn find_dirty_reads(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     for (reader, op) in parsed.ops.iter().enumerate() {
         let mut add = |error, key, message| {
@@ -158,12 +165,13 @@ fn find_own_message(op: &LogOp) -> Option<(Key, Message)> {
     })
 }
 
-/// Finds messages that were never read although a later message of their key was read.
+/// Finds lost writes: messages that were never read, although a later message with the same key was read.
 ///
-/// The highest index read is the *bound*: every message up to it must have been read. A duplicated
-/// message has several indices. If that message was read, only its first index counts toward the
-/// bound. If it was not read, it is lost only if its last index is within the bound. A duplicate
-/// alone therefore does not make messages look lost.
+/// Every message up to `max_read_index`, the highest index that was read, must have been read too.
+///
+/// A duplicated message has several indexes. Two rules keep a duplicate from making messages look lost. If the
+/// duplicated message was read, only its first index counts toward `max_read_index`. If it was never read, it is lost
+/// only if all of its indexes are at most `max_read_index`.
 pub(super) fn find_lost_writes(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],

@@ -1,12 +1,13 @@
 //! Reproduces the iteration order of Clojure's hash maps and hash sets.
 //!
-//! Jepsen, which is written in Clojure, breaks two kinds of ties by this order. If two messages
-//! were seen at one offset of a log, Jepsen uses the first of them. If several keys have the same
-//! consumer lag, Jepsen reports the first of them. The log checker needs the same order to produce
-//! the same results.
+//! Jepsen is written in Clojure, and two of its results depend on this order. If two messages were
+//! seen at the same offset of a log, Jepsen uses the message that comes first in this order. If
+//! several keys have the same consumer lag, Jepsen likewise reports the first key. Our checker for
+//! Kafka-style logs must use the same order to match Jepsen's results.
 //!
-//! Clojure orders values by their hash, five bits at a time, starting with the lowest bits. This is
-//! the traversal order of its hash array mapped trie. The hash is 32-bit Murmur3 with seed 0.
+//! Clojure stores its hash maps and hash sets as hash array mapped tries. It therefore orders
+//! values by comparing their hashes five bits at a time, starting with the lowest bits. The hash
+//! function is 32-bit Murmur3 with seed 0.
 
 use crate::edn::Value;
 
@@ -16,15 +17,16 @@ pub(super) const ARRAY_MAP_MAX: usize = 8;
 
 /// Returns a sort key that orders values as Clojure's hash maps and hash sets do.
 ///
-/// The order is exact for 64-bit integers and strings, the only types that the workload uses for
-/// messages and keys. Values of other types come first and keep their relative order.
+/// The order matches Clojure's for 64-bit integers and strings. The Kafka workload uses no other
+/// types for messages and keys. Values of any other type get the sort key 0.
 pub(super) fn hash_order_key(value: &Value) -> u64 {
     let hash = match value {
         Value::Int(n) => hash_long(n.get() as i64),
         Value::Str(s) => hash_string(s),
         _ => 0,
     };
-    // Reverse the five-bit groups, so that the lowest bits of the hash are compared first.
+    // Reverse the order of the five-bit groups, so that the lowest bits of the hash are compared
+    // first.
     (0..7).fold(0, |key, level| {
         key << 5 | u64::from(hash >> (5 * level)) & 0b11111
     })

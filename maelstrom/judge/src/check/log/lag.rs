@@ -1,9 +1,9 @@
-//! Measures real-time lag: a lower bound on how long a polling process had been behind the end of a
-//! log.
+//! Measures *real-time lag* in a Kafka-style log. The lag is a lower bound on how long a polling
+//! process has been behind the end of the log.
 //!
-//! A process that has seen a log up to some offset is up to date until a later offset is known to
-//! exist. If a poll begins after that time and still returns no later offset, its lag is the
-//! difference between the two times.
+//! Suppose that a process has seen a log up to some offset, and that a higher offset is first
+//! observed at time `t`. If the process then starts a poll that still returns no higher offset, the
+//! lag of that poll is its start time minus `t`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::parsed::{Key, ParsedHistory, Record, RecordsByKey};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
 
-/// The lag of one poll: how far the polling process was behind the end of a key's log.
+/// The lag of one poll: how long the polling process had been behind the end of a key's log.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct RealtimeLag {
@@ -30,10 +30,11 @@ pub struct RealtimeLag {
 /// The lags of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lags {
-    /// The first successful poll with the greatest lag, or `None` if no process ever polled a key.
+    /// The successful poll with the greatest lag. The first poll wins a tie. This is `None` if no
+    /// process ever polled a key.
     pub worst: Option<RealtimeLag>,
-    /// The start time of each successful poll and its greatest lag over all keys, sorted by start
-    /// time.
+    /// A pair `(start time, lag)` for each successful poll, sorted by start time. If a poll covers
+    /// several keys, its lag is the maximum over these keys.
     pub by_poll: Vec<(Duration, Duration)>,
 }
 
@@ -75,13 +76,14 @@ pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
     Lags { worst, by_poll }
 }
 
-/// Returns `{:time s :process p :key k :lag s}`, or a zero time and lag if no key was polled.
+/// Converts the worst lag to the EDN map `{:time t :process p :key k :lag l}`, with `t` and `l` in
+/// seconds. If `worst` is `None`, the map contains only `:time` and `:lag`, and both are zero.
 pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
     let Some(worst) = worst else {
         return Value::map([("time", 0.0.into()), ("lag", 0.0.into())]);
     };
-    // Divide the nanoseconds, which rounds only once. `as_secs_f64` rounds twice, so its last digit
-    // can differ.
+    // A single division rounds only once. `as_secs_f64` would round twice, which can change the
+    // last digit of the result.
     let seconds = |duration: Duration| Value::from(duration.as_nanos() as f64 / 1e9);
     Value::map([
         ("time", seconds(worst.time)),
@@ -97,7 +99,7 @@ pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
 struct LogGrowth(Vec<(i64, Duration)>);
 
 impl LogGrowth {
-    /// Records that `offset` was observed at `time`, if it is higher than all earlier offsets.
+    /// Records that `offset` was observed at `time`. Does nothing unless `offset` is a new maximum.
     fn record_offset(&mut self, offset: i64, time: Duration) {
         if self.0.last().is_none_or(|(end, _)| offset > *end) {
             self.0.push((offset, time));
@@ -129,12 +131,13 @@ fn max_offset(records: &[Record]) -> Option<i64> {
     records.iter().filter_map(|record| record.offset).max()
 }
 
-/// A process's position in each of its keys' logs: the highest offset that the process has seen, or
-/// -1 if it has seen none.
+/// The positions of one process in the logs that it polls. A *position* is the highest offset that
+/// the process has seen in a log, or -1 if it has seen none.
 #[derive(Default)]
 struct Positions {
-    /// The positions, in the order in which Maelstrom's Clojure map would iterate over them. If
-    /// several keys have the worst lag, the first is reported.
+    /// The position for each key. The order matters, because the first key is reported if several
+    /// keys tie for the worst lag. Maelstrom keeps the positions in a Clojure map, so this list
+    /// reproduces the iteration order of such a map.
     entries: Vec<(Key, i64)>,
     /// The index of each key in `entries`.
     index_by_key: BTreeMap<Key, usize>,
@@ -174,7 +177,8 @@ impl Positions {
         }
     }
 
-    /// Switches from insertion order to hash order once the map is large, as Clojure does.
+    /// Sorts the entries by hash if there are more than `ARRAY_MAP_MAX`. A Clojure map iterates in
+    /// insertion order up to that size, and in hash order above it.
     fn reorder(&mut self, parsed: &ParsedHistory) {
         if self.entries.len() > ARRAY_MAP_MAX {
             self.entries

@@ -1,21 +1,22 @@
-//! The checker for the `kafka` workload. It verifies that logs keep all acknowledged messages in a
-//! single order, and that consumers see all of them.
+//! The checker for the `kafka` workload. It verifies that each log keeps all acknowledged messages
+//! in a single order, and that consumers see all of these messages.
 //!
 //! Polls and successful sends reveal which message is at which offset. From these observations, the
 //! checker reconstructs each key's log, which Jepsen calls the *version order*. It then checks each
 //! operation against that log:
 //!
-//! - A message must have one offset, and an offset must have one message.
-//! - A message is lost if consumers moved past it without seeing it.
+//! - A message must have only one offset, and an offset must have only one message.
+//! - A message must not be lost. It is lost if consumers moved past it without seeing it.
 //! - A process must not move backward or skip messages.
-//! - A message must not be polled before it was sent, or if its send failed.
+//! - A poll must not return a message that has not been sent yet, or whose send failed.
 //! - Every acknowledged message must be polled by the end of the run.
-//! - A client that reads a log from the beginning at the end of the run must receive all of it.
+//! - At the end of the run, a client that rereads a log from the start must receive the whole log.
 //!
 //! The error types, their counts, the verdict and the treatment of undecidable cases match
-//! `jepsen.tests.kafka`, which Maelstrom uses. Only [`ErrorType::Unreached`] has no counterpart in
-//! Jepsen. Unlike Jepsen, this checker can handle arbitrarily large gaps between offsets, because
-//! its time and memory do not depend on the size of the offsets.
+//! `jepsen.tests.kafka`, which Maelstrom uses. The exception is [`ErrorType::Unreached`], which
+//! reports violations of the last rule. Jepsen has no such error type. Unlike Jepsen, this checker
+//! can handle arbitrarily large gaps between offsets, because its running time and memory use do
+//! not depend on how large the offsets are.
 
 mod anomaly;
 mod charts;
@@ -62,7 +63,8 @@ pub struct LogAnalysis {
     counterexample: Option<Counterexample>,
 }
 
-/// The evidence for the first finding: the affected messages and their operations.
+/// The evidence for the most important finding: the affected messages, and the operations that
+/// involve them.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Counterexample {
@@ -70,13 +72,14 @@ pub struct Counterexample {
     pub key: Value,
     /// The affected messages.
     pub messages: Vec<Value>,
-    /// The completion indices of the operations that sent and polled the messages.
+    /// The operations that sent or polled the messages. Each is identified by the history index of
+    /// its completion.
     pub operations: Vec<usize>,
 }
 
 impl LogAnalysis {
-    /// Returns the messages that demonstrate the first finding. Returns `None` if there is no
-    /// finding, or if the finding does not concern a single log.
+    /// Returns the evidence for the most important finding. Returns `None` if there is no finding,
+    /// or if the finding does not concern a single log.
     pub fn counterexample(&self) -> Option<&Counterexample> {
         self.counterexample.as_ref()
     }
@@ -87,12 +90,13 @@ impl LogAnalysis {
         &self.errors
     }
 
-    /// Returns the poll with the greatest lag, or `None` if no process ever polled a key.
+    /// Returns the poll with the greatest lag, or `None` if no process ever polled a key. The *lag*
+    /// of a poll is how far it was behind the end of the log, measured in time.
     pub fn worst_lag(&self) -> Option<&RealtimeLag> {
         self.worst_lag.as_ref()
     }
 
-    /// Returns the greatest lag of any poll, or zero if there were no polls.
+    /// Returns only the duration of the greatest lag, or zero if there were no polls.
     pub fn worst_realtime_lag(&self) -> Duration {
         self.worst_lag().map_or(Duration::ZERO, |worst| worst.lag)
     }
@@ -105,8 +109,10 @@ impl Analysis for LogAnalysis {
 
     fn proves_anomaly(&self) -> bool {
         let mut errors = self.errors.keys();
-        // A polled message that nobody sent (a phantom) is the only anomaly without an `ErrorType`.
+        // A *phantom* is a message that was polled but never sent. It is the only anomaly without
+        // an `ErrorType`, so an invalid verdict without errors implies a phantom.
         let has_phantom = self.verdict == Verdict::Invalid && self.errors.is_empty();
+        // A transient error proves nothing, because later operations could have resolved it.
         has_phantom || errors.any(|error| error.invalidates() && !error.may_pass())
     }
 
@@ -155,15 +161,15 @@ impl Uncheckable {
     }
 }
 
-/// Checks a history of `send`, `poll`, `assign` and `crash`.
+/// Checks a history of `send`, `poll`, `assign` and `crash` operations.
 ///
 /// The verdict is unknown in these cases:
 ///
 /// - A poll returned a message that was never sent. Maelstrom's verdict is also unknown then.
 /// - A poll returned an empty list for a key, and no poll ever returned a message for that key.
 ///   Maelstrom's checker crashes on such a history (see [`VALID_IN_EDDY`]).
-/// - Clients sent the same message twice, and the history shows a duplicate or a poll of a message
-///   whose send failed. The second send could explain either anomaly.
+/// - Clients sent the same message twice, and the history shows an anomaly that the repeated send
+///   could explain. Such an anomaly is either a duplicate, or a polled message whose send failed.
 pub fn check(history: &History) -> LogAnalysis {
     check_with_rules(history, Rules::Jepsen)
 }
@@ -174,7 +180,7 @@ pub(crate) enum Rules {
     /// Follow Jepsen, so that a node gets the same verdict as in Maelstrom.
     #[default]
     Jepsen,
-    /// Follow the definitions strictly.
+    /// Follow the anomaly definitions strictly, even where Jepsen's checker does not.
     Definition,
 }
 

@@ -1,26 +1,27 @@
-//! Reconstructs each key's log from all sends and polls. Jepsen calls the result the key's *version
-//! order*.
+//! Reconstructs each key's log from all sends and polls. Jepsen calls such a log the *version
+//! order* of the key.
 //!
-//! The *index* of an offset is its rank among all observed offsets of the same key. All comparisons
-//! use indices, so gaps between offsets are irrelevant. Offsets can even be timestamps.
+//! The *index* of an offset is its position in the sorted list of the key's observed offsets. For
+//! example, the offsets 10, 20 and 50 have the indices 0, 1 and 2. All comparisons use indices, so
+//! gaps between offsets are irrelevant. Offsets can even be timestamps.
 
 use super::Uncheckable;
 use super::anomaly::{Anomalies, ErrorType, ViolationKind};
 use super::hash_order::hash_order_key;
 use super::parsed::{Message, ParsedHistory};
 
-/// The log of one key.
+/// The log of one key. A `Message` is a small integer that identifies a message of this key.
 #[derive(Default)]
 pub(super) struct VersionOrder {
     /// The offset at each index, in ascending order.
     pub(super) offsets: Vec<i64>,
     /// The messages seen at each index. A correct log has exactly one per index.
     pub(super) messages_at: Vec<Vec<Message>>,
-    /// The one message that stands for each index when the checker compares positions. If several
-    /// messages were seen at an index, the others have no position there.
+    /// The representative of each index, which is one of the messages seen there. When the checker
+    /// compares the positions of messages, it considers only the representatives.
     pub(super) representative: Vec<Message>,
-    /// For each message, the last index at which it is the `representative`, or `None` if there is
-    /// no such index.
+    /// For each message, the last index at which it is the representative, or `None` if there is no
+    /// such index.
     index_of: Vec<Option<usize>>,
     /// For each message, the first index at which it was seen.
     pub(super) first_index: Vec<Option<usize>>,
@@ -29,8 +30,8 @@ pub(super) struct VersionOrder {
 }
 
 impl VersionOrder {
-    /// Returns the signed distance between the indices of two messages, or `None` if either index
-    /// is unknown.
+    /// Returns the index of `to` minus the index of `from`. Returns `None` if either message is not
+    /// a representative.
     pub(super) fn distance(&self, from: Message, to: Message) -> Option<i64> {
         let (from, to) = (self.index_of[from]?, self.index_of[to]?);
         Some(to as i64 - from as i64)
@@ -44,14 +45,13 @@ impl VersionOrder {
         }
     }
 
-    /// Returns the offset of a message, or `None` if the message is not the `representative` of any
-    /// index.
+    /// Returns the offset of a message, or `None` if the message is not a representative.
     pub(super) fn offset_of(&self, message: Message) -> Option<i64> {
         self.index_of[message].map(|index| self.offsets[index])
     }
 
-    /// Builds a log from observed `(offset, message)` pairs. `sort_keys` has each message's
-    /// position in Clojure's hash order.
+    /// Builds a log from observed `(offset, message)` pairs. `sort_keys` has one number per
+    /// message. A Clojure hash set would list the messages in ascending order of these numbers.
     fn new(mut observations: Vec<(i64, Message)>, sort_keys: &[u64]) -> VersionOrder {
         observations.sort();
         observations.dedup();
@@ -68,8 +68,8 @@ impl VersionOrder {
                 order.first_index[message].get_or_insert(index);
                 order.last_index[message] = Some(index);
             }
-            // Choose the same message as Maelstrom, which takes the first element of a Clojure hash
-            // set.
+            // Choose the same representative as Maelstrom does. Maelstrom takes the first element
+            // of a Clojure hash set.
             let representative = messages.iter().copied().min_by_key(|&m| sort_keys[m]);
             let representative =
                 representative.expect("an offset is listed because a message was seen there");
@@ -85,16 +85,17 @@ impl VersionOrder {
 /// Returns the version order of every key.
 ///
 /// The offset of a send is used only if the send is known to have taken effect. The offsets in a
-/// poll are used regardless of the operation's outcome, because any message that a poll returns
-/// must be in the log.
+/// poll are used regardless of the poll's outcome, because any message that a poll returns must be
+/// in the log.
 ///
 /// # Errors
 ///
 /// Returns an error if a message was seen at a negative offset.
 pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>, Uncheckable> {
     let mut observations: Vec<Vec<(i64, Message)>> = vec![Vec::new(); parsed.keys.len()];
-    // The offset at which each message was last seen. Messages nearly always reappear at the same
-    // offset, and skipping those repeats keeps `observations` small.
+    // `latest_offsets[key][message]` is the offset at which the message was last seen. A message
+    // nearly always reappears at the same offset, and skipping such repeated observations keeps
+    // `observations` small.
     let messages = parsed.keys.iter().map(|key| vec![None; key.messages.len()]);
     let mut latest_offsets: Vec<Vec<Option<i64>>> = messages.collect();
     for (id, op) in parsed.ops.iter().enumerate() {
@@ -136,7 +137,8 @@ pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>
     Ok(orders.collect())
 }
 
-/// Finds offsets that hold several messages, and messages that are at several offsets.
+/// Finds two kinds of anomaly: an offset that holds several messages, and a message that appears at
+/// several offsets.
 pub(super) fn find_conflicts(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],

@@ -1,9 +1,9 @@
-//! An indexed form of a log history's sends, polls and assignments. An *assignment* sets the keys
-//! that a process polls from then on.
+//! A parsed and indexed history of operations on a Kafka-style log. The operations are sends, polls
+//! and assignments. An *assignment* sets the keys that a process polls from then on.
 //!
-//! Keys, and the messages of each key, are interned as small integers. Looking up a message's
-//! writer (the operation that sent it), reader or position is then a vector access, and no cost
-//! depends on the size of the offsets.
+//! Keys are interned as small integers, and so are the messages of each key. One vector access then
+//! finds a message's position, or the operation that sent or polled it. The cost does not depend on
+//! how large the offsets are.
 
 use super::Rules;
 use crate::check::interner::Interner;
@@ -20,23 +20,25 @@ pub(super) type OpId = usize;
 /// The log operations of a history, in completion order.
 #[derive(Default)]
 pub(super) struct ParsedHistory<'h> {
-    /// Whether the checks follow Jepsen's behavior or the strict definitions of the anomalies.
+    /// Whether the checks imitate Jepsen's checker, or apply the definitions of the anomalies
+    /// strictly.
     pub(super) rules: Rules,
     pub(super) ops: Vec<LogOp<'h>>,
-    /// The interned keys.
+    /// The keys as they appear in the history, indexed by `Key`.
     pub(super) key_values: Interner<'h>,
     pub(super) keys: Vec<KeyInfo<'h>>,
     /// Whether the history has any client operation, even one that does not access a log.
     pub(super) has_operations: bool,
-    /// The first message that clients sent more than once.
+    /// The first message that clients sent more than once, with its key.
     pub(super) first_repeated_send: Option<(Key, Message)>,
 }
 
 /// A send, poll, transaction or assignment, with its invocation and completion.
 pub(super) struct LogOp<'h> {
-    /// The invocation, or the completion if the history contains no invocation for it.
+    /// The invocation. If the history has no invocation for this operation, this field holds the
+    /// completion.
     pub(super) invocation: &'h Operation,
-    /// The completion, or the invocation if the operation never completed.
+    /// The completion. If the operation never completed, this field holds the invocation.
     pub(super) completion: &'h Operation,
     /// `Ok`, `Fail` or `Info`. An operation that never completed is `Info`.
     pub(super) kind: Kind,
@@ -62,10 +64,11 @@ pub(super) struct Record {
 /// Information about a key, collected from the whole history.
 #[derive(Default)]
 pub(super) struct KeyInfo<'h> {
-    /// The interned messages.
+    /// The key's messages as they appear in the history, indexed by `Message`.
     pub(super) message_values: Interner<'h>,
     pub(super) messages: Vec<MessageInfo>,
-    /// The first successful poll that lists the key, with or without messages.
+    /// The first successful poll whose reply includes this key, even with an empty list of
+    /// messages.
     pub(super) first_poll: Option<OpId>,
 }
 
@@ -114,12 +117,12 @@ impl<'h> ParsedHistory<'h> {
         }
     }
 
-    /// Returns the value of a key.
+    /// Returns a key as it appears in the history.
     pub(super) fn key(&self, key: Key) -> &'h Value {
         self.key_values.values[key]
     }
 
-    /// Returns the value of a message.
+    /// Returns a message as it appears in the history.
     pub(super) fn message(&self, key: Key, message: Message) -> &'h Value {
         self.keys[key].message_values.values[message]
     }
@@ -127,6 +130,7 @@ impl<'h> ParsedHistory<'h> {
     /// Returns the last operation that sent a message.
     pub(super) fn writer(&self, key: Key, message: Message) -> OpId {
         let writer = self.keys[key].messages[message].writer;
+        // A phantom message is one that was polled but never sent.
         writer.expect("histories with phantom messages are rejected earlier")
     }
 
@@ -148,8 +152,9 @@ impl<'h> ParsedHistory<'h> {
 }
 
 impl LogOp<'_> {
-    /// Returns whether the operation sends or polls, as opposed to being an assignment. Only such
-    /// operations can be part of a dependency cycle.
+    /// Returns whether the operation is a transaction. Every operation except an assignment counts
+    /// as one, including a single send or poll. Only transactions can be part of a dependency
+    /// cycle.
     pub(super) fn is_transaction(&self) -> bool {
         self.assigned_keys.is_none()
     }

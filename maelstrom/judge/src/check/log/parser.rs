@@ -6,7 +6,8 @@ use super::{Rules, Uncheckable};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// Returns whether operations with the function `f` send or poll.
+/// Returns whether `f`, the function name of an operation, is `send`, `poll` or `txn`. The values
+/// of all three are parsed as transactions.
 pub(super) fn is_transactional(f: &str) -> bool {
     matches!(f, "send" | "poll" | "txn")
 }
@@ -46,7 +47,8 @@ impl<'h> ParsedHistory<'h> {
         completion: &'h Operation,
         kind: Kind,
     ) -> Result<(), Uncheckable> {
-        // A `fail` or `info` completion may have no value. Use the invocation's value then.
+        // A `fail` or `info` completion may have no value. In that case, use the invocation's
+        // value.
         let value = if completion.value.is_nil() && kind != Kind::Ok {
             &invocation.value
         } else {
@@ -57,8 +59,10 @@ impl<'h> ParsedHistory<'h> {
                 let keys = keys.iter().map(|key| self.intern_key(key)).collect();
                 (Some(keys), RecordsByKey::new(), RecordsByKey::new())
             }),
-            // After these operations, a consumer may resume at any offset. Treat them as an
-            // assignment of no keys, which makes the checker forget the consumer's positions.
+            // After these operations, a consumer may resume at any offset. Treat each of them as an
+            // `assign` with no keys, which makes the checker forget the consumer's positions. This
+            // applies only when the checker follows the anomaly definitions strictly
+            // (`Rules::Definition`) instead of imitating Jepsen.
             "subscribe" | "crash" if self.rules == Rules::Definition => Some((
                 Some(Box::default()),
                 RecordsByKey::new(),
@@ -119,9 +123,9 @@ impl<'h> ParsedHistory<'h> {
                             .iter()
                             .map(|pair| self.parse_record(key, pair.as_seq()?))
                             .collect::<Option<Vec<Record>>>()?;
-                        // A poll can have thousands of keys, so avoid the linear search in
-                        // `records_mut` where possible. The keys of one poll are distinct, so the
-                        // transaction's first poll needs no search.
+                        // `records_mut` searches linearly for an existing entry, which is slow for
+                        // a poll with thousands of keys. The transaction's first poll can skip the
+                        // search, because `polls` starts out empty and a poll never repeats a key.
                         if is_first_poll {
                             polls.push((key, records));
                         } else {
@@ -154,7 +158,8 @@ impl<'h> ParsedHistory<'h> {
     }
 }
 
-/// Returns the items of a sequence. `nil` (JSON's `null`) counts as an empty sequence.
+/// Returns the items of `value`, or `None` if it is not a sequence. `nil` (JSON's `null`) counts as
+/// an empty sequence.
 fn items(value: &Value) -> Option<&[Value]> {
     match value {
         Value::Nil => Some(&[]),
@@ -162,8 +167,8 @@ fn items(value: &Value) -> Option<&[Value]> {
     }
 }
 
-/// Returns the records of a key, and creates an empty list if necessary. A key that appears twice
-/// in a transaction has a single list.
+/// Returns the list of records for `key`, after adding an empty list if the key has none. A key
+/// therefore has a single list, even if it appears twice in a transaction.
 fn records_mut(logs: &mut RecordsByKey, key: Key) -> &mut Vec<Record> {
     let index = logs.iter().position(|(k, _)| *k == key);
     let index = index.unwrap_or_else(|| {

@@ -2,8 +2,12 @@
 //! skipping messages.
 //!
 //! The check compares consecutive messages within each poll. It also compares the last message of a
-//! poll with the first message of the same process's next poll. Sends are checked in the same way.
-//! Messages whose position in the log is unknown are ignored.
+//! poll with the first message of the same process's next poll. The messages that a process sends
+//! are compared in the same two ways. A message is ignored if its place in the log is unknown.
+//!
+//! There are two variants of the check. `Rules::Jepsen` imitates Jepsen's checker.
+//! `Rules::Definition` strictly follows the definitions of the anomalies, from which Jepsen's
+//! checker sometimes deviates.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,24 +17,27 @@ use super::order::VersionOrder;
 use super::parsed::{Key, LogOp, Message, OpId, ParsedHistory, Record, RecordsByKey};
 use crate::history::{Kind, Process};
 
-/// The rules for one kind of progress through a log: polling or sending. A process has a separate
-/// position in the log for each kind.
+/// The rules for either polls or sends. In each log, a process has one position for its polls and
+/// another for its sends.
 struct ProgressRules {
     /// Returns the messages of an operation, grouped by key.
     messages: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey,
-    /// Whether an operation with this outcome advances its process's position.
+    /// Returns whether an operation with the given outcome advances its process's position.
     advances_position: fn(Kind) -> bool,
     /// Whether an assignment (an operation that sets the keys to poll) can reset a process's
-    /// position. Under `Rules::Jepsen` it always can, regardless of this field.
+    /// position. `Rules::Jepsen` ignores this field and always allows the reset.
     is_reset_by_assignment: bool,
     within_operation: JumpErrors,
     between_operations: JumpErrors,
 }
 
-/// The error types for skipping ahead in a log, and for repeating a message or moving backward.
+/// The error types to report when a process *jumps*, that is, moves to any message other than the
+/// next one. In the name of an `ErrorType`, the prefix `Int` (internal) means that the jump is
+/// within one operation.
 struct JumpErrors {
     /// The error type for a skip, or `None` if skipping is allowed.
     skip: Option<ErrorType>,
+    /// The error type for repeating a message or moving backward.
     nonmonotonic: ErrorType,
 }
 
@@ -57,17 +64,19 @@ const SEND_RULES: ProgressRules = ProgressRules {
         nonmonotonic: ErrorType::IntNonmonotonicSend,
     },
     between_operations: JumpErrors {
-        // Other processes may send between two sends of one process.
+        // Skips are allowed, because other processes may append messages between two sends of this
+        // process.
         skip: None,
         nonmonotonic: ErrorType::NonmonotonicSend,
     },
 };
 
-/// A process's position in a log: its last operation on the log, and that operation's last message.
-/// The message is `None` if the operation was an empty poll.
+/// A process's position in a log: the last operation that the process performed on the log, and the
+/// last message of that operation. The message is `None` if the operation was an empty poll.
 type Position = (OpId, Option<Message>);
 
-/// Finds skipped messages and backward steps, both within and between operations.
+/// Finds all jumps, both within and between operations. `orders` holds the order of the messages in
+/// each log.
 pub(super) fn find_jumps(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
@@ -78,9 +87,9 @@ pub(super) fn find_jumps(
         let mut processes: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
         for (id, op) in parsed.ops.iter().enumerate() {
             let positions = processes.entry(op.completion.process).or_default();
-            // After an assignment that may have taken effect, a process keeps only the positions of
-            // the assigned keys. Under `Rules::Definition`, it loses those too if the assignment
-            // seeks to the beginning.
+            // After an assignment, the process keeps its positions only for the assigned keys.
+            // Under `Rules::Definition`, an assignment that seeks to the beginning clears all
+            // positions. An assignment that definitely failed has no effect.
             if let Some(keys) = &op.assigned_keys
                 && op.kind != Kind::Fail
                 && (progress.is_reset_by_assignment || is_jepsen)
@@ -127,10 +136,10 @@ pub(super) fn find_jumps(
                 if let Some(previous_position) = positions.get(key) {
                     check_step(*previous_position, first, &progress.between_operations);
                 }
-                // Under `Rules::Definition`, only a successful operation with messages replaces the
-                // position. In Jepsen, an empty poll or an indeterminate send does too. Jepsen
-                // therefore misses a jump across such an operation, and reports a false anomaly if
-                // a send takes effect late.
+                // Under `Rules::Definition`, an operation updates the position only if it succeeded
+                // and has messages. Jepsen also updates the position after an empty poll or a send
+                // with an unknown outcome. As a result, Jepsen can miss a jump across such an
+                // operation. It also reports a false anomaly if such a send takes effect late.
                 if is_jepsen || (op.kind == Kind::Ok && !records.is_empty()) {
                     positions.insert(*key, last);
                 }

@@ -1,8 +1,9 @@
-//! Checks that every reader in the final phase received all messages.
+//! Checks that every client reaches the end of each Kafka-style log in the final phase of a run.
 //!
-//! In the final phase, at the end of a run, every client polls each log again from the beginning.
-//! If a client stops receiving messages before the end of the log, its node is missing messages.
-//! The other checks cannot detect this, because other clients did poll those messages.
+//! In the final phase, every client polls each log again from the beginning. If a client's polls
+//! come back empty before it has reached the end of a log, then the client's node is missing
+//! messages. These messages are called *unreached*. The other checks do not report them as lost,
+//! because other clients did poll them.
 
 use std::collections::BTreeMap;
 
@@ -11,24 +12,25 @@ use super::order::VersionOrder;
 use super::parsed::{Key, Message, OpId, ParsedHistory};
 use crate::history::{Kind, Process};
 
-/// The number of consecutive empty polls after which a reader is assumed to have read all of its
-/// node's messages.
+/// After this many consecutive empty polls, a client is assumed to have read all the messages that
+/// its node has.
 const EMPTY_POLLS_MIN: usize = 3;
 
-/// A process that reads the logs from the beginning.
+/// A client that reads the logs from the beginning.
 struct Reader {
-    /// The `assign` operation that moved the reader to the beginning.
+    /// The `assign` operation that reset the reader to the beginning of the logs.
     assignment: OpId,
-    /// For each key, the log index (the rank of the offset) of the last message that the reader
-    /// received, or `None` if it has received none.
+    /// For each key, the position of the last message that the reader received, or `None` if it has
+    /// received no message. A position is an index into the key's sorted offsets, so positions have
+    /// no gaps even if offsets do.
     positions: BTreeMap<Key, Option<usize>>,
-    /// The number of empty polls since the last message.
+    /// The number of empty polls since the reader last received a message.
     empty_polls: usize,
     last_poll: OpId,
 }
 
-/// Finds messages that were acknowledged before a final-phase reader started, but that the reader
-/// never received.
+/// Adds the unreached messages of each reader to `anomalies`. `orders` holds the order of the
+/// messages in each key's log.
 pub(super) fn find_unreached(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
@@ -71,8 +73,9 @@ pub(super) fn find_unreached(
 }
 
 impl Reader {
-    /// Reports the messages beyond this reader's positions that were acknowledged before the reader
-    /// started, and that some client polled.
+    /// Reports this reader's unreached messages. A message is unreached if it meets three
+    /// conditions: it was acknowledged before the reader started, some client polled it, and it
+    /// lies beyond the reader's last position.
     fn find_missing(
         &self,
         parsed: &ParsedHistory,

@@ -1,4 +1,5 @@
-//! Formats the anomalies of a log, both as EDN with Jepsen's keys and as text.
+//! Formats the anomalies that the checker found in Kafka-style logs. There are two formats: EDN
+//! with the same fields as Jepsen's results, and plain text.
 //!
 //! An `Anomaly` is one occurrence of an error type. A `Violation` is an anomaly that concerns the
 //! log of a single key.
@@ -14,15 +15,16 @@ use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
 
-/// The maximum number of examples per error type in the EDN results, if the examples are short.
+/// The maximum number of examples in the EDN results for an error type with short examples.
 const SHORT_EXAMPLES_MAX: usize = 32;
-/// The same limit for jumps (skips and backward steps) and cycles, whose examples are long.
+/// The maximum number of examples in the EDN results for an error type with long examples. These
+/// types are cycles and *jumps*. A jump is a skip or a backward step in a log.
 const LONG_EXAMPLES_MAX: usize = 8;
 
-/// If an operation polled more messages than this, the results show only the affected messages and
-/// their neighbors.
+/// The results show an operation in full if it polled at most this many messages. For a larger
+/// poll, they show only the messages that are involved in the anomaly, with some context.
 const POLLED_MAX: usize = 1000;
-/// The number of messages shown before and after an affected message.
+/// The number of messages to show as context on each side of an involved message.
 const CONTEXT_MESSAGES: usize = 8;
 
 /// The maximum length of a list in an explanation or a counterexample.
@@ -36,13 +38,15 @@ pub(super) struct ErrorSummary {
     /// The keys on which the errors occur.
     keys: BTreeSet<Key>,
     text: String,
-    /// The completion indices of the operations that prove the first anomaly.
+    /// The operations that prove the first anomaly, each identified by the history index of its
+    /// completion.
     operations: Vec<usize>,
     /// The affected messages, if the anomaly concerns a single log.
     pub(super) counterexample: Option<Counterexample>,
 }
 
 impl ErrorSummary {
+    /// Returns the first anomaly as a `Contradiction`: a set of operations whose results conflict.
     pub(super) fn contradiction(&self) -> Contradiction {
         let operations = self.operations.clone();
         let contradiction = Contradiction::new(self.error.name(), self.text.clone(), operations);
@@ -61,17 +65,16 @@ impl ErrorSummary {
         format!("{} ({}): {}", self.error.name(), self.count, self.text)
     }
 
-    /// Returns whether this error type affects at least one key, and affects only keys that `other`
-    /// also affects.
+    /// Returns whether `other` affects every key that this error type affects. Returns false if
+    /// this type is not specific to any key.
     fn is_symptom_of(&self, other: &ErrorSummary) -> bool {
         !self.keys.is_empty() && self.keys.is_subset(&other.keys)
     }
 }
 
-/// Returns the explanation, which starts with a line for the first error type. Each further type
-/// gets its own line if it affects a key that the first type does not affect, or if it is not
-/// specific to any key. The remaining types are assumed to be symptoms of the same bug, and share
-/// one line.
+/// Formats the summaries as text. The first summary is taken to be the root cause, and goes on the
+/// first line. The error types that look like its symptoms (see `is_symptom_of`) share the next
+/// line. Every other error type gets its own line.
 pub(super) fn format_summaries(summaries: &[ErrorSummary]) -> String {
     let Some((root_cause, rest)) = summaries.split_first() else {
         return String::new();
@@ -96,12 +99,13 @@ pub(super) fn format_summaries(summaries: &[ErrorSummary]) -> String {
 /// Formats the anomalies found in a history.
 pub(super) struct Report<'a, 'h> {
     pub(super) parsed: &'a ParsedHistory<'h>,
+    /// The observed order of the messages in each log, indexed by key.
     pub(super) orders: &'a [VersionOrder],
 }
 
 impl Report<'_, '_> {
-    /// Returns one entry of the results map per error type. An entry contains the error count and
-    /// the most informative examples.
+    /// Returns the entries of the EDN results map, one per error type. An entry contains the error
+    /// count and the most informative examples.
     pub(super) fn entries(&self, by_type: &Anomalies) -> Vec<(&'static str, Value)> {
         let entry = |(error, anomalies): (&ErrorType, &Vec<Anomaly>)| {
             let edn = |anomaly: &Anomaly| self.describe(*error, anomaly).0;
@@ -163,8 +167,8 @@ impl Report<'_, '_> {
         summaries.collect()
     }
 
-    /// Returns the operations that prove an anomaly, and the affected messages if it concerns a
-    /// single log.
+    /// Returns the operations that prove an anomaly. If the anomaly concerns a single log, also
+    /// returns that log's key and the affected messages.
     fn evidence<'f>(&self, anomaly: &'f Anomaly) -> (Vec<OpId>, Option<(Key, &'f [Message])>) {
         match anomaly {
             Anomaly::Violation(violation) => (
@@ -272,7 +276,8 @@ impl Report<'_, '_> {
         (Value::map(entries), text)
     }
 
-    /// Describes how a process skipped messages or moved backward in a log.
+    /// Describes how a process skipped messages or moved backward in a log. Returns the text, and
+    /// adds the EDN fields to `entries`.
     fn describe_jump(
         &self,
         error: ErrorType,
@@ -338,8 +343,8 @@ impl Report<'_, '_> {
         text
     }
 
-    /// Formats unseen messages as `{:time ns :unseen {key count} :messages {key (message …)}}` and
-    /// as text.
+    /// Formats the messages that no poll returned, both as EDN and as text. The EDN has the form
+    /// `{:time ns :unseen {key count} :messages {key (message …)}}`.
     fn describe_unseen(&self, unseen: &[(Key, Vec<Message>)]) -> (Value, String) {
         let by_key = |value_of: &dyn Fn(Key, &[Message]) -> Value| {
             let entries = unseen.iter();
@@ -438,7 +443,8 @@ impl Report<'_, '_> {
         self.parsed.message(key, message).clone()
     }
 
-    /// Formats messages like `7 (acknowledged in operation 12), 8 (refused in operation 14)`.
+    /// Formats each message with the outcome of the operation that sent it. For example:
+    /// `7 (acknowledged in operation 12), 8 (refused in operation 14)`.
     fn format_messages_with_sends(&self, key: Key, messages: &[Message]) -> String {
         format_list(messages.iter().map(|&message| {
             let writer = &self.parsed.ops[self.parsed.writer(key, message)];
@@ -455,7 +461,7 @@ impl Report<'_, '_> {
         }))
     }
 
-    /// Formats an operation like `operation 12 (process 3)`.
+    /// Formats a reference to an operation, such as `operation 12 (process 3)`.
     fn cite_op(&self, op: OpId) -> String {
         let completion = self.parsed.ops[op].completion;
         format!(
@@ -464,8 +470,8 @@ impl Report<'_, '_> {
         )
     }
 
-    /// Returns an operation as EDN. A very large poll is trimmed to the `affected` messages of
-    /// `key` and their neighbors.
+    /// Returns an operation as EDN. A very large poll is trimmed to the log of `key`, and then to
+    /// the `affected` messages and the messages around them.
     fn op_to_edn(&self, op: OpId, key: Key, affected: &[Message]) -> Value {
         let op = &self.parsed.ops[op];
         let polled_count: usize = op.polls.iter().map(|(_, records)| records.len()).sum();
@@ -491,9 +497,9 @@ impl Report<'_, '_> {
     }
 }
 
-/// Selects the examples to show from anomalies of one error type. Depending on the type, these are
-/// the largest skips, the largest backward steps, the shortest cycles or the conflicts with the
-/// fewest messages.
+/// Selects the examples to show. All `anomalies` must have the same error type. Depending on that
+/// type, the best examples are the largest skips, the largest backward steps, the shortest cycles,
+/// or the conflicts with the fewest messages.
 fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     let mut examples: Vec<&Anomaly> = anomalies.iter().collect();
     examples.sort_by_key(|anomaly| match anomaly {

@@ -1,19 +1,19 @@
-//! Decides whether calls are linearizable, and returns a linearization or a minimized
-//! counterexample.
+//! Decides whether the calls (operations) on an object are linearizable. The result is either a
+//! linearization or a minimized counterexample.
 
 use super::call_index::OpEquality;
 use super::search::{SearchResult, search};
 use super::{Call, Model};
 
-/// Counterexamples with more calls than this are not minimized.
+/// A counterexample is minimized only if it has at most this many calls.
 const MAX_MINIMIZED: usize = 300;
 
 /// The maximum total number of configurations (search states) to visit while minimizing a
 /// counterexample.
 const MINIMIZATION_BUDGET: usize = 200_000;
 
-/// The result of a linearizability check. Calls are linearizable if they can be ordered so that
-/// each has its recorded result and takes effect between its invocation and its return.
+/// The result of a linearizability check. Calls are linearizable if some sequential order explains
+/// all of their results, with each call taking effect between its invocation and its return.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer<S> {
     /// The calls are linearizable. Contains the indices of the calls that took effect, in
@@ -21,27 +21,30 @@ pub enum Answer<S> {
     Order(Vec<usize>),
     /// The calls are not linearizable.
     Contradiction {
-        /// A counterexample: the indices of calls that cannot be linearized, whether or not the
-        /// remaining calls take effect. The indices are in invocation order. The list is not always
-        /// minimal, because minimization gives up on long lists and has a limited budget.
+        /// A counterexample, as call indices in invocation order. These calls cannot be linearized,
+        /// regardless of which other calls take effect. The list is not always minimal, because
+        /// minimization skips long lists and has a limited budget.
         calls: Vec<usize>,
-        /// The first call, in return order, that cannot be linearized. It is one of `calls`.
+        /// The index of the earliest-returning call that cannot be linearized. `calls` includes
+        /// this index.
         stuck: usize,
-        /// The possible states of the object just before that call.
+        /// The states that the object could have been in just before the `stuck` call.
         states: Vec<S>,
     },
     /// The search was stopped before it reached a verdict.
     Stopped {
-        /// The number of calls that the search had linearized when it stopped, counted in return
-        /// order.
+        /// How far the search got. With the calls sorted by return time, the search had linearized
+        /// the first `placed` calls.
         placed: usize,
     },
 }
 
-/// Searches for a linearization of `calls`. The search passes the number of visited configurations
-/// (search states) to `should_continue`, and stops when that callback returns `false`. A limit on
-/// that number bounds time and memory identically on every machine. For a time limit, check a clock
-/// in the callback instead:
+/// Searches for a linearization of `calls`.
+///
+/// The search repeatedly invokes `should_continue` with the number of configurations (search
+/// states) visited so far. If the callback returns `false`, the search stops. Limiting the number
+/// of configurations bounds time and memory, and gives the same result on every machine. To set a
+/// time limit instead, check a clock in the callback:
 ///
 /// ```
 /// # use std::time::{Duration, Instant};
@@ -55,7 +58,7 @@ pub enum Answer<S> {
 /// #         (state + delta == *sum).then_some(*sum).into_iter().collect()
 /// #     }
 /// # }
-/// // Additions, each with the sum that it returned.
+/// // Each call adds to a counter: ((delta, new total), invocation time, return time).
 /// let calls = [((1, 3), 0, 2), ((2, 2), 1, 3)].map(|(op, invoked, returned)| Call {
 ///     op,
 ///     invoked,
@@ -83,8 +86,8 @@ pub fn judge<M: Model<Op: PartialEq>>(
     }
 }
 
-/// Returns a small counterexample, in invocation order. It proves that the history is not
-/// linearizable once the call `stuck` has returned.
+/// Returns a small counterexample, as call indices in invocation order. The counterexample covers
+/// only the part of the history up to the return of the `stuck` call.
 fn minimal_counterexample<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
@@ -99,9 +102,8 @@ fn minimal_counterexample<M: Model>(
     let mut counterexample: Vec<usize> =
         invoked_calls.iter().copied().filter(is_answered).collect();
     let mut visited = 0;
-    // Checks whether `subset` is still a counterexample when all other calls are treated as
-    // unanswered, which means that they may or may not have taken effect. Also returns whether any
-    // budget remains.
+    // Returns `(is_counterexample, has_budget)` for `subset`. The check treats all calls outside
+    // `subset` as unanswered, which means that they may or may not have taken effect.
     let mut check_subset = |subset: &[usize]| {
         let mut is_kept = vec![false; calls.len()];
         subset.iter().for_each(|&call| is_kept[call] = true);
@@ -115,6 +117,7 @@ fn minimal_counterexample<M: Model>(
         let mut attempt_visits = 0;
         let result = search(model, &relaxed_calls, are_equal, &mut |visits| {
             attempt_visits = visits;
+            // A single attempt may use only 1/40 of the budget.
             visits < MINIMIZATION_BUDGET / 40
         });
         visited += attempt_visits;
@@ -123,8 +126,8 @@ fn minimal_counterexample<M: Model>(
             visited < MINIMIZATION_BUDGET,
         )
     };
-    // Most counterexamples involve only the calls shortly before the stuck call. So first try the
-    // last 1, 2, 4, … calls.
+    // Most counterexamples involve only the calls shortly before the stuck call. So first try only
+    // the last call, then the last 2 calls, the last 4 calls, and so on.
     counterexample.sort_by_key(|&call| calls[call].returned);
     let window_lengths = (0..)
         .map(|power| 1 << power)
@@ -152,10 +155,12 @@ fn minimal_counterexample<M: Model>(
     })
 }
 
-/// Minimizes `items` by removing chunks, starting with half of the items. Items for which
-/// `is_needed` is true are never removed. `try_subset` receives each candidate list. It returns
-/// `None` to reject the candidate. To accept the candidate, `try_subset` returns the list to
-/// continue with: the candidate or a subset of the candidate.
+/// Minimizes `items` by removing ever smaller chunks. The first chunks are half as long as the
+/// list. An item is never removed if `is_needed` returns true for it.
+///
+/// `try_subset` decides whether a shortened list is acceptable. It returns `None` to reject the
+/// list. To accept the list, it returns either that list or an even shorter one, and minimization
+/// continues from there.
 pub(crate) fn minimize<T: Clone>(
     mut items: Vec<T>,
     is_needed: impl Fn(&T) -> bool,

@@ -1,29 +1,34 @@
 //! Sorts and indexes the calls on one object for the linearizability search.
 //!
-//! Answered calls are sorted by return time. The search is in *layer k* if it has added the first
-//! *k* of these calls to the linearization, but not call *k* (counting from 0). Unanswered calls
-//! may take effect at any time after their invocation, or never.
+//! A call is *answered* if it got a response. An *unanswered* call may take effect at any time
+//! after its invocation, or never.
+//!
+//! The answered calls are sorted by return time and numbered from 0. The search is in *layer k* if
+//! call *k* is the first answered call that is not linearized yet. The comments below refer to call
+//! *k* as the *layer's call*.
 
 use super::{Call, Model};
 
-/// A predicate for whether two operations behave identically in every state.
+/// A predicate that tests whether two operations behave identically in every state.
 pub(super) type OpEquality<'a, Op> = &'a dyn Fn(&Op, &Op) -> bool;
 
-/// The calls on one object, identified by their indices.
+/// Lookup tables for the calls on one object. The tables store indices, not the calls themselves.
 #[derive(Debug)]
 pub(super) struct CallIndex {
-    /// The answered calls, sorted by return time. A layer is an index into this vector.
+    /// The indices of the answered calls, sorted by return time. A layer is an index into this
+    /// vector.
     pub answered: Vec<usize>,
-    /// For each layer *k*, the answered calls that were in progress when call *k* returned,
-    /// including call *k*.
+    /// For each layer, the answered calls that were in progress when the layer's call returned, as
+    /// indices into `answered`. The layer's call is included.
     pending: Vec<Vec<u32>>,
-    /// The unanswered calls that could have influenced another call's result, in invocation order.
+    /// The relevant unanswered calls, in invocation order. A call is *relevant* if it could have
+    /// influenced another call's result.
     pub unanswered: Vec<UnansweredCall>,
     /// The groups of unanswered calls with equal operations. Each group is a list of indices into
     /// `unanswered`.
     pub groups: Vec<Vec<u32>>,
-    /// For each layer, the number of unanswered calls that were invoked before the layer's call
-    /// returned.
+    /// For each layer, the number of available unanswered calls. A call is *available* if it was
+    /// invoked before the layer's call returned.
     available_count: Vec<u32>,
 }
 
@@ -34,7 +39,8 @@ pub(super) struct UnansweredCall {
     pub call: usize,
     /// The index of the call's group in `CallIndex::groups`.
     pub group: u32,
-    /// The number of earlier calls in the group. The calls of a group take effect in order of rank.
+    /// The call's position within its group, counting from 0. The calls of a group take effect in
+    /// this order.
     pub rank: u32,
 }
 
@@ -81,14 +87,14 @@ impl CallIndex {
         }
     }
 
-    /// Returns the number of layers. A search whose layer equals this number has linearized every
-    /// answered call.
+    /// Returns the number of layers. The search has linearized every answered call when it reaches
+    /// layer `layer_count()`.
     pub(super) fn layer_count(&self) -> u32 {
         self.answered.len() as u32
     }
 
-    /// Returns the answered calls that may be linearized next at `layer`, as indices into
-    /// `answered` in ascending order.
+    /// Returns the answered calls that may be linearized next at `layer`. The result holds indices
+    /// into `answered`, in ascending order.
     pub(super) fn pending(&self, layer: u32) -> &[u32] {
         &self.pending[layer as usize]
     }
@@ -130,8 +136,8 @@ fn relevant_unanswered<M: Model>(
     relevant
 }
 
-/// Partitions the unanswered calls at `positions` in `calls` into groups with equal operations.
-/// Returns the values for `CallIndex::unanswered` and `CallIndex::groups`.
+/// Groups unanswered calls that have equal operations. `positions` holds the indices of these calls
+/// in `calls`. Returns the values for `CallIndex::unanswered` and `CallIndex::groups`.
 fn group_equal_calls<Op>(
     positions: &[usize],
     calls: &[Call<&Op>],

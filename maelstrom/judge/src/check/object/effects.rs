@@ -1,34 +1,39 @@
-//! Speeds up the linearizability search, which has to try sequences of unanswered calls (calls that
-//! may or may not have taken effect). This module caches each such call's *usual effect*: the
-//! result that the call has in most states. A *result* here is the list of next states that the
-//! model returns.
+//! A cache that speeds up the linearizability search.
 //!
-//! For example, a write produces the same state regardless of the previous state, and a
-//! compare-and-set is impossible in most states. A call with its usual result reaches the same
-//! states whether or not another unanswered call precedes it. The search can therefore try such a
-//! call alone, and skip the sequences in which it follows another call. With hundreds of unanswered
-//! calls, this reduces the work from tens of thousands of steps to hundreds.
+//! An *unanswered call* is an operation that got no response, so it may or may not have taken
+//! effect. The search has to try sequences of such calls. The *result* of a call in some state is
+//! the list of possible next states, according to the model.
 //!
-//! The cache makes no assumptions about the model. Each call is tried once in each state, and only
-//! the observed results are used.
+//! Many calls have the same result in most states. That result is the call's *usual effect*. For
+//! example, a write produces the same state regardless of the previous state. A compare-and-set
+//! fails in most states, so its usual effect is an empty list.
+//!
+//! Suppose that call B has its usual effect both with and without call A before it. Then the
+//! sequence A, B reaches the same states as B alone, and the search can skip that sequence. With
+//! hundreds of unanswered calls, this reduces the work from tens of thousands of steps to hundreds.
+//!
+//! The cache makes no assumptions about the model. It tries each call once in each state, and
+//! relies only on the results that it observes.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The cache is disabled if it has found no usual effects after this many states. The object then
-/// probably accumulates the effects of its calls, like a queue or a counter.
+/// If the cache has found no usual effects after trying this many states, it disables itself. The
+/// modeled object is then probably like a queue or a counter, where every result depends on the
+/// previous state.
 const MAX_PROBED_STATES: usize = 16;
 
-/// The result that each unanswered call has in most states, and the exceptions.
+/// The usual effect of each unanswered call, and the exceptions to it. A call is identified by its
+/// index.
 #[derive(Debug)]
 pub(super) struct UsualEffects<S> {
-    /// The usual result of each unanswered call. A call's result in the first state tried is
-    /// assumed to be its usual result. An entry is `None` until the call has been tried.
+    /// The usual effect of each call, or `None` if the call has not been tried yet. The cache
+    /// assumes that the first result it observes for a call is the usual one.
     usual_results: Vec<Option<Vec<S>>>,
-    /// For each state, the number of calls tried and the calls whose result was unusual. The list
-    /// is `None` if there are too many such calls.
+    /// Maps each state to a pair: the number of calls tried in that state, and a list of the calls
+    /// that had an unusual result there. The list becomes `None` if it grows too long.
     exceptions: BTreeMap<Rc<S>, (u32, Option<Vec<u32>>)>,
-    /// Whether, in at least one state, most of the calls tried had their usual result.
+    /// Whether the cache has been useful: in some state, most calls had their usual effect.
     has_usual_effects: bool,
 }
 
@@ -41,10 +46,12 @@ impl<S: Clone + Ord> UsualEffects<S> {
         }
     }
 
-    /// Tries the first `count` unanswered calls in `state`, and returns the calls with an unusual
-    /// result, in ascending order. Returns `None` if too many results are unusual or the cache is
-    /// disabled, in which case the caller must try every call. `step` returns the result of a call
-    /// in `state`.
+    /// Tries the first `count` unanswered calls in `state`, and returns the indices of the calls
+    /// that have an unusual result, in ascending order. `step` takes a call's index, and computes
+    /// the call's result in `state`.
+    ///
+    /// Returns `None` if too many results are unusual, or if the cache is disabled. The caller must
+    /// then try every call.
     pub(super) fn calls_with_unusual_result(
         &mut self,
         state: &Rc<S>,
@@ -66,6 +73,7 @@ impl<S: Clone + Ord> UsualEffects<S> {
                 unusual_calls.push(*tried_count);
             }
             *tried_count += 1;
+            // Give up on this state if clearly more than half of the results are unusual.
             if unusual_calls.len() > 8 + *tried_count as usize / 2 {
                 *exceptions = None;
             }

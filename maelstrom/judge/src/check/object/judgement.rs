@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::check::Verdict;
 
-/// The verdict on whether a recorded history is linearizable, with the evidence. `Display` prints a
+/// The result of a linearizability check: a verdict, and the evidence for it. `Display` prints a
 /// readable explanation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
@@ -12,7 +12,7 @@ pub struct Judgement {
     pub(super) verdict: Verdict,
     pub(super) order: Vec<usize>,
     pub(super) contradiction: Vec<usize>,
-    /// The explanation, if the verdict is not `valid`.
+    /// The explanation, if the verdict is not `Valid`.
     pub(super) text: String,
 }
 
@@ -23,20 +23,20 @@ impl Judgement {
         self.verdict
     }
 
-    /// Returns the calls that took effect, in linearization order. Calls are numbered from 0 in
-    /// invocation order. The result is empty unless the history is linearizable.
+    /// Returns the calls (operations) that took effect, in linearization order. Calls are numbered
+    /// from 0 in invocation order. If the verdict is not `Valid`, the result is empty.
     pub fn order(&self) -> &[usize] {
         &self.order
     }
 
-    /// Returns a counterexample: calls that cannot be linearized, whether or not the remaining
-    /// calls take effect. Calls are numbered from 0 in invocation order. The result is empty unless
-    /// the verdict is `Invalid`.
+    /// Returns a counterexample: a set of calls that contradict each other. They cannot be
+    /// linearized, no matter which of the other calls take effect. Calls are numbered from 0 in
+    /// invocation order. If the verdict is not `Invalid`, the result is empty.
     pub fn contradiction(&self) -> &[usize] {
         &self.contradiction
     }
 
-    /// Panics with the explanation unless the history is linearizable.
+    /// Asserts that the history is linearizable. The panic message contains the explanation.
     #[track_caller]
     pub fn assert_valid(&self) {
         assert!(self.verdict == Verdict::Valid, "{self}");

@@ -1,9 +1,9 @@
 //! Checks linearizability for any object that you can describe with a sequential model.
 //!
-//! A [`Model`] specifies an object by its initial state and a step function. Given a state and an
-//! operation with its result, the step function returns the possible next states. A test records
-//! its clients' requests and responses in a [`Recorder`], which then searches for an order of all
-//! operations that explains every response:
+//! A [`Model`] specifies an object by its initial state and a step function. The step function
+//! takes a state and an operation, which includes its result, and returns the possible next states.
+//! A test records its clients' requests and responses in a [`Recorder`]. The recorder then searches
+//! for an order of all operations that explains every response:
 //!
 //! ```
 //! use std::collections::VecDeque;
@@ -14,7 +14,8 @@
 //! #[derive(Clone, Debug, PartialEq)]
 //! enum Request { Push(u32), Pop }
 //!
-//! /// A queue. An operation is a request with its response, if there is one.
+//! /// A queue. An operation is a request and its response, which is `None` if no response arrived.
+//! /// The inner `Option` is the item that was popped, if any.
 //! struct Queue;
 //!
 //! impl Model for Queue {
@@ -31,7 +32,7 @@
 //!             Request::Push(item) => { next.push_back(*item); None }
 //!             Request::Pop => next.pop_front(),
 //!         };
-//!         // An unanswered call may have had any result.
+//!         // A request without a response may have had any result.
 //!         if response.is_none_or(|response| response == popped) { vec![next] } else { vec![] }
 //!     }
 //! }
@@ -56,8 +57,9 @@
 //!
 //! The recorder needs neither threads nor a clock, so it also works in a simulator. Each simulated
 //! client calls [`invoke`](Recorder::invoke) before it sends a request, and
-//! [`complete`](Recorder::complete) when it receives the reply. A client that times out records
-//! nothing more, and its request may take effect at any later time, or never.
+//! [`complete`](Recorder::complete) when it receives the reply. If the request times out, the
+//! client does not call `complete`. The checker then assumes that the request may take effect at
+//! any later time, or never.
 //!
 //! ```
 //! use eddy_judge::check::Verdict;
@@ -66,7 +68,7 @@
 //! #[derive(Clone, Debug, PartialEq)]
 //! enum Request { Get(&'static str), Put(&'static str, u32) }
 //!
-//! /// One key of a store.
+//! /// The value of one key in a key-value store.
 //! struct Register;
 //!
 //! impl Model for Register {
@@ -112,15 +114,16 @@
 //! let judgement = history.check_by_key(&Register, |request| match request {
 //!     Request::Get(key) | Request::Put(key, _) => *key,
 //! });
-//! // The mock store loses every write.
+//! // In this example, `send` is a stub that loses every write, so the history is invalid.
 //! assert_eq!(judgement.verdict(), Verdict::Invalid);
 //! println!("{judgement}");
 //! ```
 //!
-//! The function [`judge`] checks calls that were recorded without a `Recorder`, and lets you choose
-//! when the search gives up. The `lin-kv` workload uses module
-//! [`linearizable`](super::linearizable) instead, whose search is specialized for registers and
-//! faster.
+//! If you recorded the operations without a `Recorder`, check them with [`judge`]. That function
+//! also lets you choose when the search gives up.
+//!
+//! The `lin-kv` workload does not use this module. It uses [`linearizable`](super::linearizable),
+//! which has a faster search that supports only registers.
 
 mod answer;
 mod call_index;
@@ -149,21 +152,21 @@ pub trait Model {
     /// Returns the state before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// Returns the possible states after applying `op` to `state`. The vector is empty if `op`
-    /// cannot have this result in `state`. It has several elements if the operation and its result
-    /// do not determine the next state.
+    /// Returns the possible states after applying `op` to `state`. The vector is empty if the
+    /// result recorded in `op` is impossible in `state`. The vector has several elements if `op`
+    /// can lead to several different states.
     fn step(&self, state: &Self::State, op: &Self::Op) -> Vec<Self::State>;
 
-    /// Returns whether `op` never changes the state. Identifying read-only operations makes the
-    /// search much faster.
+    /// Returns whether `op` is read-only. Identifying read-only operations makes the search much
+    /// faster.
     fn is_read(&self, _op: &Self::Op) -> bool {
         false
     }
 
-    /// Returns whether `unanswered`, a call that never got a response, could have influenced the
-    /// result of `op`. The search ignores an unanswered call if it could not have influenced any
-    /// result. In a queue, for example, the search can ignore an enqueue whose item was never
-    /// dequeued.
+    /// Returns whether `unanswered`, an operation that never got a response, could have influenced
+    /// the result of `op`. The search considers only those unanswered operations that could have
+    /// influenced some result. In a queue, for example, the search can ignore an unanswered enqueue
+    /// whose item was never dequeued.
     fn may_explain(&self, _unanswered: &Self::Op, _op: &Self::Op) -> bool {
         true
     }
@@ -174,7 +177,7 @@ pub trait Model {
 pub struct Call<Op> {
     /// The operation with its result.
     pub op: Op,
-    /// The invocation time, such as an index in the history.
+    /// The invocation time. This can be a logical time, such as an index in the history.
     pub invoked: usize,
     /// The return time, or `None` if the call never returned. Such an *unanswered* call may take
     /// effect at any time after its invocation, or never.
@@ -186,21 +189,24 @@ pub struct Call<Op> {
 pub enum Outcome {
     /// The calls are linearizable.
     Linearizable,
-    /// The calls are not linearizable. Contains the index of the first call, in return order, that
-    /// cannot be linearized.
+    /// The calls are not linearizable. The field is the index of the call at which the search got
+    /// stuck: the earliest-returning call that cannot be linearized.
     Stuck(usize),
     /// The budget ran out before the search reached a verdict.
     Undecided,
 }
 
-/// Decides whether the calls can be ordered so that each has its recorded result and takes effect
-/// between its invocation and its return. `budget` limits the number of visited configurations
-/// (search states).
+/// Decides whether the calls are linearizable. Each call must take effect between its invocation
+/// and its return, and the resulting order must produce all recorded results. `budget` is the
+/// maximum number of search states to visit.
 ///
-/// Unlike this function, [`judge`] returns the linearization or a small counterexample. `judge`
-/// also detects equal operations, so it is faster when many calls are unanswered.
+/// [`judge`] gives more detail: it returns the linearization or a small counterexample. It is also
+/// faster when many calls are unanswered, because it treats calls with equal operations as
+/// interchangeable.
 pub fn linearize<M: Model>(model: &M, calls: &[Call<M::Op>], budget: usize) -> Outcome {
     let calls: Vec<Call<&M::Op>> = calls.iter().map(Call::as_ref).collect();
+    // `M::Op` need not implement `PartialEq`, so the first closure treats all operations as
+    // different.
     match search(model, &calls, &|_, _| false, &mut |visited| {
         visited < budget
     }) {

@@ -1,4 +1,5 @@
-//! Records the requests and responses of an object's clients during a test.
+//! Records the calls that clients make on a concurrent object during a test, and checks whether
+//! these calls are linearizable.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -9,18 +10,19 @@ use super::judgement::Judgement;
 use super::{Call, Model};
 use crate::check::Verdict;
 
-/// The maximum number of configurations (search states) to visit per key. Reaching this limit takes
-/// several seconds, and a few hundred megabytes if states are small.
+/// The maximum number of search states that the checker visits per key. A search that reaches this
+/// limit takes several seconds and uses a few hundred megabytes, assuming that the model's state is
+/// small.
 const BUDGET: usize = 2_000_000;
 
-/// The maximum number of the object's possible states that an explanation lists.
+/// The maximum number of object states to list when a failure is explained.
 const MAX_STATES_SHOWN: usize = 3;
 
-/// A history of calls with inputs `I` and outputs `O`, recorded while they happen.
+/// Records a history of calls as they happen. Each call has an input `I` and an output `O`.
 ///
-/// A process makes one call at a time. Every method takes `&self`, so processes may be threads,
-/// tasks or simulated clients. Events are recorded in the order in which the methods are called.
-/// Call [`invoke`](Recorder::invoke) before you send the request, and
+/// A *process* is a client, and makes one call at a time. Every method takes `&self`, so threads,
+/// tasks or simulated clients can share one recorder. The recorder orders the events as it receives
+/// them. You should therefore call [`invoke`](Recorder::invoke) before you send a request, and
 /// [`complete`](Recorder::complete) after you receive the reply.
 #[derive(Debug)]
 pub struct Recorder<I, O> {
@@ -30,16 +32,17 @@ pub struct Recorder<I, O> {
 #[derive(Debug)]
 struct RecorderState<I, O> {
     calls: Vec<RecordedCall<I, O>>,
-    /// The index of each process's pending call.
+    /// For each process, the index of its pending call in `calls`.
     pending_calls: BTreeMap<u64, usize>,
-    /// The number of invocations and completions so far.
+    /// A logical clock, which counts the invocations and completions so far.
     clock: usize,
 }
 
 #[derive(Clone, Debug)]
 struct RecordedCall<I, O> {
     process: u64,
-    /// The call, or `None` if it definitely did not take effect.
+    /// The call with its input and its output (if any), or `None` if the call definitely did not
+    /// take effect.
     call: Option<Call<(I, Option<O>)>>,
 }
 
@@ -164,8 +167,9 @@ where
     I: Clone + Debug + PartialEq,
     O: Clone + Debug + PartialEq,
 {
-    /// Checks whether the calls recorded so far are linearizable: some order of the calls explains
-    /// every response, and each call takes effect between its invocation and its completion.
+    /// Checks whether the calls recorded so far are linearizable. They are linearizable if some
+    /// order of the calls explains every response, and each call in that order takes effect between
+    /// its invocation and its completion.
     pub fn check<M>(&self, model: &M) -> Judgement
     where
         M: Model<Op = (I, Option<O>), State: Debug>,
@@ -173,8 +177,9 @@ where
         self.check_by_key(model, |_| ())
     }
 
-    /// Checks calls on many independent objects that all follow `model`. `key` returns the object
-    /// that a call operates on. The check stops at the first object that is not linearizable.
+    /// Checks calls on many independent objects that all follow `model`. The function `key` maps a
+    /// call's input to the key of the object that the call operates on. The check stops at the
+    /// first object that is not linearizable.
     pub fn check_by_key<M, K>(&self, model: &M, key: impl Fn(&I) -> K) -> Judgement
     where
         M: Model<Op = (I, Option<O>), State: Debug>,
@@ -202,8 +207,9 @@ where
             };
             match answer {
                 Answer::Order(order) => {
-                    // To merge the orders of all keys, give each call a time. The call takes effect
-                    // just after the previous call in `order`, but not before its own invocation.
+                    // Give each call a linearization point, so that the orders of all keys can be
+                    // merged by time. A call's point is its invocation time or the point of the
+                    // previous call in `order`, whichever is later.
                     let mut time = 0;
                     linearization_points.extend(order.iter().map(|position| {
                         time = time.max(key_calls[*position].invoked);
@@ -252,6 +258,8 @@ where
     }
 }
 
+/// Explains why a history is not linearizable. `stuck` is the index of the first call that cannot
+/// be linearized, and `states` holds the object's possible states just before that call.
 fn describe_counterexample<I: Debug, O: Debug>(
     name: &str,
     calls: &[RecordedCall<I, O>],

@@ -1,21 +1,24 @@
-//! The depth-first search for a linearization that the model accepts.
+//! A depth-first search for a linearization of the calls on one object. The object's *model*
+//! defines which orders of calls are legal.
 //!
 //! This is the algorithm of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
 //! Lowe's memoization of dead ends ("Testing for linearizability", 2017). The search builds the
-//! linearization by *placing* one call after another. A *configuration* is a state of the search:
-//! the calls placed so far and the resulting state of the object. Answered calls are sorted by
-//! return time, and the *layer* is the index of the first one that has not been placed. An
-//! *unanswered* call got no response, so it may take effect at any time after its invocation, or
-//! never.
+//! linearization by *placing* one call after another. A *configuration* consists of the calls
+//! placed so far and the resulting state of the object.
+//!
+//! An *answered* call got a response. The answered calls are sorted by return time, and the *layer*
+//! is the index of the first answered call that has not been placed. An *unanswered* call got no
+//! response, so it may take effect at any time after its invocation, or never.
 //!
 //! Four rules prune the search:
 //!
 //! - A read-only operation is placed as soon as it is legal.
-//! - Among equal calls, the call that returns first is placed first, and unanswered calls last.
-//! - A configuration is a dead end if an otherwise equal configuration was a dead end and had
-//!   placed only a subset of the same unanswered calls.
-//! - Unanswered calls are tried last, with iterative deepening: the first attempt allows none, the
-//!   next attempts allow a few before each answered call, and the last attempt allows any number.
+//! - Equal calls are placed in order of return time, and unanswered calls come last.
+//! - Suppose that a configuration is a dead end. Any configuration that differs from it only by
+//!   having placed additional unanswered calls is then a dead end too.
+//! - Unanswered calls are tried last. The search makes several *attempts* (iterative deepening).
+//!   The first attempt places no unanswered calls, the next attempts place at most a few in a row,
+//!   and the last attempt has no limit.
 
 mod unanswered;
 mod used;
@@ -32,20 +35,20 @@ use super::{Call, Model};
 /// How a search ended.
 #[derive(Debug)]
 pub(super) enum SearchResult<S> {
-    /// The indices of the calls that took effect, in linearization order.
+    /// The linearization that was found, as the indices of the calls that took effect.
     Order(Vec<usize>),
-    /// There is no linearization. `call` is the first call, in return order, that cannot be
-    /// linearized, and `states` are the possible states just before it.
+    /// There is no linearization. `call` is the earliest-returning call that cannot be linearized.
+    /// `states` holds the object's possible states just before that call.
     Stuck { call: usize, states: Vec<S> },
-    /// The search was stopped after it had placed all calls before `layer`.
+    /// The search was stopped early. `layer` is the highest layer that it reached.
     Stopped { layer: usize },
 }
 
 /// For each attempt, the maximum number of unanswered calls that may take effect in a row.
 const DEPTH_LIMITS: [usize; 4] = [0, 1, 3, usize::MAX];
 
-/// The number of frames at the top of the search stack that keep their untried moves (successor
-/// configurations) in memory. The search rarely backtracks further.
+/// How many frames at the top of the search stack keep their untried moves in memory. A *move* is a
+/// successor configuration. The search rarely backtracks beyond these frames.
 const RECENT_FRAMES: usize = 256;
 
 /// Searches for a linearization. Passes the number of visited configurations to `should_continue`,
@@ -59,7 +62,8 @@ pub(super) fn search<M: Model>(
     let call_index = CallIndex::new(model, calls, are_equal);
     let (mut visited, mut max_layer) = (0, 0);
     for (attempt, max_length) in DEPTH_LIMITS.into_iter().enumerate() {
-        // Limit the early attempts, so that most of the budget remains for the later ones.
+        // The caller limits how many configurations the search may visit. Cap the early attempts,
+        // so that most of that budget remains for the later attempts.
         let is_last = attempt + 1 == DEPTH_LIMITS.len();
         let attempt_budget = if is_last {
             usize::MAX
@@ -105,13 +109,14 @@ pub(super) fn search<M: Model>(
     }
 }
 
-/// A state of the search: the calls placed so far and their effect.
+/// The calls placed so far, and the resulting state of the object.
 #[derive(Clone)]
 struct Configuration<S> {
     /// The index of the first answered call that has not been placed.
     layer: u32,
     state: Rc<S>,
-    /// The answered calls beyond the layer that have already been placed, in ascending order.
+    /// The answered calls that have already been placed although their index is greater than
+    /// `layer`, in ascending order.
     placed: Vec<u32>,
     /// The unanswered calls that have taken effect.
     used: UsedCalls,
@@ -127,13 +132,13 @@ struct Frame<S> {
     /// The number of moves that were dropped to save memory. They are recomputed if the search
     /// backtracks to this frame.
     dropped_move_count: usize,
-    /// The sequences of unanswered calls that start at `config`. This is `None` until all other
-    /// moves have failed.
+    /// The search for *paths* from `config`. A path is a sequence of unanswered calls. This field
+    /// is `None` until all moves that place an answered call have failed.
     paths: Option<Box<UnansweredPaths<S>>>,
 }
 
-/// The known dead ends. The key is a layer, the placed calls and a state. The value has one entry
-/// for each failed search from there: the unanswered calls that had already taken effect.
+/// The known dead ends. The key consists of a configuration's `layer`, `placed` and `state`. The
+/// value lists the `used` set of each dead end with that key.
 type DeadEnds<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<UsedCalls>>;
 
 struct Search<'a, M: Model> {
@@ -149,12 +154,13 @@ struct Search<'a, M: Model> {
     is_stopped: bool,
     stack: Vec<Frame<M::State>>,
     dead_ends: DeadEnds<M::State>,
-    /// The highest layer reached, and the states there.
+    /// The highest layer reached, and the object's states that were seen in that layer.
     frontier: (u32, BTreeSet<Rc<M::State>>),
     /// The number of configurations visited, including those of earlier attempts.
     visited: usize,
-    /// The number of times that `Model::step` produced a state for unanswered calls.
+    /// The total number of states that `Model::step` has returned for unanswered calls.
     unanswered_steps: usize,
+    /// A cache of the results of unanswered calls, which lets the search skip redundant paths.
     effects: UsualEffects<M::State>,
 }
 
@@ -191,7 +197,8 @@ impl<M: Model> Search<'_, M> {
         None
     }
 
-    /// Returns the operation of the answered call with the given index in `CallIndex::answered`.
+    /// Returns the operation of an answered call. `answered` is an index into
+    /// `CallIndex::answered`.
     fn op(&self, answered: u32) -> &M::Op {
         self.calls[self.call_index.answered[answered as usize]].op
     }
@@ -216,7 +223,7 @@ impl<M: Model> Search<'_, M> {
         }
     }
 
-    /// Returns the next move to try, and backtracks as far as necessary. Returns `None` if no move
+    /// Returns the next move to try, backtracking as far as necessary. Returns `None` if no move
     /// remains or the search was stopped.
     fn next_move(
         &mut self,
@@ -243,7 +250,8 @@ impl<M: Model> Search<'_, M> {
     }
 
     /// Places all pending reads that are legal in the current state, and advances the layer as far
-    /// as possible. Placing such a read never rules out a linearization.
+    /// as possible. An answered call is *pending* if real-time order allows it to be placed next.
+    /// Placing a legal read never rules out a linearization.
     fn place_reads(&self, mut config: Configuration<M::State>) -> Configuration<M::State> {
         while config.layer < self.call_index.layer_count() {
             for &call in self.call_index.pending(config.layer) {
@@ -266,7 +274,8 @@ impl<M: Model> Search<'_, M> {
         config
     }
 
-    /// Returns the moves that place one answered call, in descending order of return time.
+    /// Returns the moves that place one answered call. The move for the earliest-returning call
+    /// comes last.
     fn moves(&self, config: &Configuration<M::State>) -> Vec<Configuration<M::State>> {
         let mut moves = Vec::new();
         let unplaced: Vec<u32> = self.unplaced_calls(config).collect();

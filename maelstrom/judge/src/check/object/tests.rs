@@ -1,5 +1,8 @@
 //! Tests the linearizability search on a register. A call is *unanswered* if it has no return time.
-//! It may then take effect at any time after its invocation, or never.
+//! An unanswered call may take effect at any time after its invocation, or never.
+//!
+//! The last argument of `linearize` is the budget: the maximum number of states to visit.
+//! `Outcome::Stuck(i)` means that call `i` cannot be linearized.
 
 use super::*;
 
@@ -75,8 +78,8 @@ fn exhausted_budget_gives_undecided_outcome() {
     assert_eq!(linearize(&Register, &calls, 10_000), Outcome::Linearizable);
 }
 
-/// With hundreds of unanswered writes, the search has hundreds of choices before each read. It must
-/// still reach a verdict within the given number of search states.
+/// With hundreds of unanswered writes, the search has hundreds of choices before each read. The
+/// search must still reach a verdict within its budget.
 #[test]
 fn many_unanswered_calls_stay_within_budget() {
     for value_count in [4, 1000] {
@@ -90,7 +93,10 @@ fn many_unanswered_calls_stay_within_budget() {
             calls.push(call((false, 5000 + i as u32), start + 5, Some(start + 6)));
         }
         assert_eq!(linearize(&Register, &calls, 100_000), Outcome::Linearizable);
+        // Add a stale read: it returns 5000, although the register holds 5099 by then.
         calls.push(call((false, 5000), 2000, Some(2001)));
+        // Unlike `linearize`, `judge` returns a counterexample. It searches for as long as the
+        // closure returns true.
         let answer = judge(&Register, &calls, &mut |visited| visited < 300_000);
         let Answer::Contradiction {
             calls: counterexample,
@@ -121,7 +127,8 @@ fn counterexample_omits_irrelevant_calls() {
     else {
         panic!("{answer:?}");
     };
-    // The counterexample has three calls: the write of 7, one later write, and the read of 7.
+    // The counterexample lists three calls by index: the write of 7, one later write, and the read
+    // of 7.
     assert!(
         matches!(counterexample[..], [7, 8..20, 21]),
         "{counterexample:?}"

@@ -1,13 +1,16 @@
-//! Compares the set checker with a naive implementation of the definition in the parent module's
-//! documentation.
+//! Compares the set checker with a naive implementation of its rules. The parent module's
+//! documentation defines those rules.
 
 use proptest::prelude::*;
 
 use super::*;
 use crate::check::tests::{deterministic, history};
 
-/// Returns the outcome and latency of `element` according to the definition, or `None` if no client
-/// tried to add the element.
+/// Returns the expected outcome and latency of `element`, or `None` if no client tried to add it.
+///
+/// The latency starts when the element becomes *known*, which is when its add is acknowledged or a
+/// read returns it. For a stable element, the latency ends at the last read that missed the
+/// element. For a lost element, it ends at the last read that contained the element.
 fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duration)> {
     let element = Value::from(element);
     let add = history
@@ -74,10 +77,12 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
 }
 
 /// Generates histories of up to five processes. In each step, a process completes its pending
-/// operation or invokes a new one. The added elements are 0, 1, 2, …, and reads return any subset
-/// of the first ten elements. From a randomly chosen step onward, all reads are marked as final
-/// reads.
+/// operation or invokes a new one. The processes add the elements 0, 1, 2, and so on. A read
+/// returns a random list of elements from 0 to 9. From a randomly chosen step onward, all reads are
+/// marked as final reads.
 fn histories() -> impl Strategy<Value = History> {
+    // A step consists of a process, whether a new operation is an add, an index that selects the
+    // outcome of a completion, and the values that a read returns.
     let step = (
         0..5usize,
         any::<bool>(),

@@ -5,27 +5,27 @@ use std::cmp::Reverse;
 use crate::check::interner::Interner;
 use crate::edn::Value;
 
-/// The observations of one element. Reads are identified by the index of their invocation.
+/// The observations of one element. All indices are positions in the history.
 #[derive(Clone, Debug)]
 pub(super) struct Element<'h> {
     pub value: &'h Value,
     /// The invocation index of the element's first add.
     add_invocation: usize,
-    /// The index of the first completion that proved the element's existence: an acknowledged add,
-    /// or a read that contained the element. The element is *known* from then on.
+    /// The index of the first completion that proved that the element exists. That is either an
+    /// acknowledged add or a read that contained the element. The element is *known* from then on.
     pub known: Option<usize>,
-    /// The last read that contained the element.
+    /// The invocation index of the last read that contained the element.
     pub last_present: Option<usize>,
-    /// The last read that missed the element.
+    /// The invocation index of the last read that missed the element.
     pub last_absent: Option<usize>,
-    /// Whether the element was known when the final phase (the reads at the end of the run) began,
-    /// and a read in that phase missed it.
+    /// Whether a read in the *final phase* missed the element, although the element was known
+    /// before that phase began. The final phase consists of the reads at the end of the run.
     pub is_missed_at_end: bool,
-    /// The highest number of copies in a single read.
+    /// The highest number of times that the element occurred in a single read.
     pub copies_max: usize,
     /// The completion index of the most recently processed read that contained the element.
     counted_read: Option<usize>,
-    /// The number of copies in `counted_read`.
+    /// The number of times that the element occurred in `counted_read`.
     copies: usize,
 }
 
@@ -50,6 +50,7 @@ pub(super) struct Read<'h> {
 #[derive(Default)]
 pub(super) struct Elements<'h> {
     elements: Vec<Element<'h>>,
+    /// Maps each value to its position in `elements`.
     indices: Interner<'h>,
 }
 
@@ -80,11 +81,11 @@ impl<'h> Elements<'h> {
 
     /// Processes the reads. All adds must have been recorded first.
     ///
-    /// Reads are processed in reverse invocation order. The first miss found for an element is
-    /// therefore its last miss in the history, and the remaining reads need not be checked for that
-    /// element. So every check of an element, except the last check, is for a read that contains
-    /// the element. The running time is thus linear in the total length of all reads, even if many
-    /// reads are short.
+    /// Reads are processed in reverse invocation order. The first read that is found to miss an
+    /// element is therefore the last such read in the history. After that, the element is no longer
+    /// looked up in further reads. So each element has at most one unsuccessful lookup, and every
+    /// successful lookup corresponds to a value in some read. The running time is thus linear in
+    /// the total length of all reads, even if many reads are much shorter than the set.
     pub fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
         let mut never_missed = ShrinkingSet::with_len(self.elements.len());
@@ -117,6 +118,8 @@ impl<'h> Elements<'h> {
                 continue;
             }
             element.mark_known(read.completion);
+            // Reads are processed from last to first, so the first read recorded here is the last
+            // read in the history.
             element.last_present.get_or_insert(read.invocation);
             if element.counted_read != Some(read.completion) {
                 element.counted_read = Some(read.completion);
@@ -134,7 +137,8 @@ impl<'h> Elements<'h> {
         if let Some(start) = final_phase_start {
             for element in &mut elements {
                 let was_known = element.known.is_some_and(|known| known < start);
-                // Final reads come last, so checking the element's last miss is enough.
+                // If any read in the final phase missed the element, then the last miss is in that
+                // phase too.
                 element.is_missed_at_end = was_known && element.last_absent >= Some(start);
             }
         }
@@ -145,7 +149,7 @@ impl<'h> Elements<'h> {
 
 /// A set of indices that supports only removal, stored as a linked list in ascending order.
 struct ShrinkingSet {
-    /// `next[0]` is the first index, and `next[i + 1]` is the successor of index `i`.
+    /// `next[0]` is the smallest index in the set, and `next[i + 1]` is the successor of index `i`.
     next: Vec<u32>,
 }
 
@@ -159,6 +163,7 @@ impl ShrinkingSet {
 
     /// Removes the indices below `end` for which `keep` returns `false`.
     fn retain_before(&mut self, end: usize, mut keep: impl FnMut(usize) -> bool) {
+        // The position in `next` that points to the current index.
         let mut link = 0;
         while (self.next[link] as usize) < end {
             let index = self.next[link] as usize;

@@ -1,4 +1,5 @@
-//! Describes which nodes are missing which elements, based on each node's last read.
+//! Explains why a set history is invalid: reports which values are missing on which nodes. The
+//! report is based on each node's last read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,17 +11,20 @@ use crate::history::{History, Kind, Operation};
 /// The maximum number of values that one sentence lists.
 const MAX_LISTED: usize = 10;
 
-/// Values that are missing on the same nodes form a group, and this is the maximum number of groups
-/// to describe. The limit is needed because in a cluster of 25 nodes, nearly every value may have
-/// its own group.
+/// The maximum number of groups to describe. A *group* consists of the values that are missing on
+/// exactly the same nodes. A limit is needed because a large cluster can have nearly as many groups
+/// as lost values.
 const GROUPS_MAX: usize = 3;
 
-/// The number of node names to print if a group has many nodes.
+/// The number of node names to print before a long list is abbreviated.
 const NAMES_MAX: usize = 3;
 
-/// Returns sentences that describe where the lost elements are missing. Elements that are missing
-/// on the same nodes form one group. Also lists any values that the last reads returned but that no
+/// Describes the lost values, with one sentence per group. Each sentence lists the values and the
+/// nodes that lack them. A further sentence is added if the last reads returned values that no
 /// client added.
+///
+/// `elements` has an entry for each value that a client tried to add, and `lost` is the subset that
+/// was lost. `node_of` maps a client process to its node, if that node is known.
 pub(super) fn describe(
     history: &History,
     elements: &[Element],
@@ -34,7 +38,8 @@ pub(super) fn describe(
         let process = || format!("process {}", read.process);
         (node_of(read.process).unwrap_or_else(process), read)
     });
-    // Keep the last read of each node, or of each process if the nodes are unknown.
+    // A later read overwrites an earlier one in the map. This keeps the last read of each node, or
+    // of each process whose node is unknown.
     let last_reads: BTreeMap<String, &Operation> = reads_by_name.collect();
     let read_values = last_reads.iter().map(|(name, read)| {
         let values = read.value.as_seq().unwrap_or_default();
@@ -47,7 +52,7 @@ pub(super) fn describe(
             .iter()
             .filter(|(_, read_values)| !read_values.contains(element.value));
         let mut missing_on: Vec<&str> = missing_on.map(|(name, _)| name.as_str()).collect();
-        // Sort n9 before n10.
+        // Sort by length first, so that n9 comes before n10.
         missing_on.sort_by_key(|name| (name.len(), *name));
         groups.entry(missing_on).or_default().push(element.value);
     }
@@ -63,8 +68,8 @@ pub(super) fn describe(
         let location = match names.len() {
             0 => "from earlier reads, but not from the last ones".to_owned(),
             n if n == read_values.len() && n > 1 => "on every node".to_owned(),
-            // The nodes are unknown, so the names are those of client processes. A client does not
-            // store values, so "missing on" would be the wrong wording.
+            // These names refer to client processes, because their nodes are unknown. A client does
+            // not store values, so write "did not read" instead of "missing on".
             _ if names[0].starts_with("process ") => {
                 let plural = if count == 1 { "" } else { "s" };
                 let (readers, values) = (format_names(&names), format_values(&values));
@@ -95,7 +100,7 @@ pub(super) fn describe(
     lines
 }
 
-/// Formats the first few names and counts the rest: `n0, n1, n2 and 21 others`.
+/// Formats a list of names. A long list is abbreviated, as in `n0, n1, n2 and 21 others`.
 fn format_names(names: &[&str]) -> String {
     match names.split_at_checked(NAMES_MAX) {
         Some((first, others @ [_, _, ..])) => {

@@ -1,8 +1,12 @@
-//! Builds the set checker's results and explanation from each element's outcome: stable, lost or
-//! never read.
+//! Builds the set checker's results and explanation from the outcome of each element.
 //!
-//! An element is *known* from its first acknowledgement or its first appearance in a read. Its
-//! *stable latency* is the time from then until the last read that missed it.
+//! An element becomes *known* when its add is acknowledged or when a read first returns it. A known
+//! element is *lost* if the last read missed it, or if any read in the run's final phase missed it.
+//! An element is *stable* if it is not lost and the last read returned it. All remaining elements
+//! count as *never read*.
+//!
+//! The *stable latency* of an element is the time from when it became known until the last read
+//! that missed it. A stable element is *stale* if this latency is greater than zero.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -18,10 +22,12 @@ use crate::history::{History, Kind, Operation, quantile};
 /// The maximum number of lost elements that an explanation describes.
 const MAX_EXPLAINED: usize = 3;
 
-/// The maximum number of lost elements that are kept as structured counterexamples.
+/// The maximum number of lost elements that get a `Contradiction`, which is a counterexample in
+/// structured form.
 const MAX_CONTRADICTIONS: usize = 20;
 
-/// Summarizes the outcomes of `elements`, which must be in ascending order.
+/// Summarizes the outcomes of `elements`, which must be sorted by value. `add_function` is the
+/// workload's name for the add operation.
 pub(super) fn analyze(
     history: &History,
     add_function: &str,
@@ -84,7 +90,8 @@ pub(super) fn analyze(
     }
 }
 
-/// Returns the lost elements with their evidence, in the order in which they became known.
+/// Returns the lost elements, sorted by when they became known. Each element comes with the
+/// operations that prove its loss.
 fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
     let completion = |invocation: usize| {
         let completion = history.completion(history.get(invocation)?)?;
@@ -103,9 +110,11 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
     elements
 }
 
-/// Returns the sorted upper bounds on the stable latencies. A bound is the time from when an
-/// element became known until the end of one particular read: the first read that was invoked after
-/// the element became known and after its last miss.
+/// Returns an upper bound on the stable latency of each element, in ascending order.
+///
+/// For each element, take the reads that began after the element became known, in invocation order.
+/// Skip all reads up to and including the last read that missed the element. The bound is the time
+/// from when the element became known until the next read completed.
 fn stable_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Duration> {
     let reads = history.pairs().filter(|(op, _)| op.f == "read");
     let reads: Vec<(usize, Duration)> = reads
@@ -139,8 +148,8 @@ fn stale_element(
 ) -> Option<StaleElement> {
     let mut known = history.get(element.known?)?.clone();
     if known.f == add_function {
-        // The results always call this operation `add`, even if the workload calls it, say,
-        // `broadcast`.
+        // In the results, this operation is always named `add`, even if the workload has another
+        // name for it, such as `broadcast`.
         known.f = "add".into();
     }
     Some(StaleElement {
@@ -151,9 +160,10 @@ fn stale_element(
     })
 }
 
-/// Describes a lost element with the operations that prove the loss.
+/// Describes a lost element, and cites the operations that prove the loss.
 fn contradiction(history: &History, element: &Element) -> Contradiction {
-    // Explanations and reports refer to an operation by its completion.
+    // Explanations and reports identify an operation by its completion entry, not by its
+    // invocation.
     let cite_completion = |index: Option<usize>| {
         let entry = history.get(index?)?;
         Some(cite(history.completion(entry).unwrap_or(entry)))
@@ -175,7 +185,8 @@ fn contradiction(history: &History, element: &Element) -> Contradiction {
     Contradiction::new("lost", text, evidence).about(Flaw::Lost, None, vec![value.clone()])
 }
 
-/// Explains the verdict `unknown`, which means that no element is stable or lost.
+/// Explains the verdict `unknown`. The checker gives this verdict if there are neither stable nor
+/// lost elements.
 fn explain_unknown(history: &History, add_function: &str, attempt_count: usize) -> String {
     let is_ok_read = |op: &&Operation| op.kind == Kind::Ok && op.f == "read";
     let reads = history.clients().filter(is_ok_read).count();
@@ -184,7 +195,8 @@ fn explain_unknown(history: &History, add_function: &str, attempt_count: usize) 
     )
 }
 
-/// The number of lost elements whose path through the cluster is traced.
+/// For at most this many lost elements, the report shows how the element traveled through the
+/// cluster.
 const MAX_TRACED: usize = 2;
 
 impl Analysis for SetAnalysis {

@@ -1,6 +1,11 @@
-//! Tests the set checker on small histories. Unless a line has a `:time` in nanoseconds, line *n*
-//! of a history (counting from 0) happens at *n* × 10 ms. An element is *known* from its first
-//! acknowledgement or its first appearance in a read.
+//! Tests the set checker on small histories.
+//!
+//! By default, line *n* of a history (counting from 0) happens at *n* × 10 ms. A line can override
+//! that with a `:time` in nanoseconds.
+//!
+//! An element becomes *known* when its add is acknowledged or when a read first contains it. The
+//! element is *stable* if the last read contains it, and *lost* if it was known but the last read
+//! misses it.
 
 use super::*;
 use crate::check::tests::{history, value};
@@ -10,7 +15,10 @@ fn analyze(text: &str) -> SetAnalysis {
     check(&history(text), "add")
 }
 
-/// Returns the outcome of a history's only element, and its latency in milliseconds.
+/// Returns the outcome for a history's only element, and the element's latency in milliseconds. The
+/// latency starts when the element became known. For a stable element, it ends at the last read
+/// that missed the element. For a lost element, it ends at the last read that contained the
+/// element.
 fn outcome_of(text: &str) -> (Outcome, Option<u128>) {
     let analysis = analyze(text);
     assert_eq!(analysis.attempt_count, 1);
@@ -91,9 +99,8 @@ fn disappearing_element_is_lost() {
     );
 }
 
-/// Checks a history with one add and two final reads. The read that begins first misses the
-/// element. `add_completion` completes the add, and `second_read_completion` completes the second
-/// read.
+/// Checks a history with one add and two final reads. The first read misses the element. The
+/// parameters are the history text for the completions of the add and of the second read.
 fn check_final_reads(add_completion: &str, second_read_completion: &str) -> SetAnalysis {
     analyze(&format!(
         "0 invoke add 5
@@ -137,7 +144,7 @@ fn indeterminate_final_read_is_ignored() {
 
 #[test]
 fn reads_are_ordered_by_invocation_time() {
-    // Process 1 begins before process 2 and ends after it.
+    // The read of process 1 begins before the read of process 2, and ends after it.
     let check_overlapping_reads = |first: &str, second: &str| {
         outcome_of(&format!(
             "{ACKED_ADD}1 invoke read nil
@@ -262,8 +269,8 @@ fn repeated_elements_are_reported_but_valid() {
 
 #[test]
 fn latencies_round_down_to_whole_milliseconds() {
-    // The element is known at 10 ms. The checker measures until 1 ns after the start of the read
-    // that misses the element, so a read at 11,999,999 ns gives exactly 2 ms. A read that begins
+    // The element becomes known at 10 ms. The first read misses the element, and the latency ends 1
+    // ns after that read begins. A read at 11,999,999 ns therefore gives exactly 2 ms, and a read
     // before 10 ms gives zero.
     for (time, latency) in [(11_999_999, 2), (11_999_998, 1), (9_000_000, 0)] {
         let text = format!(
@@ -285,14 +292,15 @@ fn add_function_name_is_configurable() {
                 1 invoke read nil
                 1 ok read [5]";
     let analysis = check(&history(text), "broadcast");
+    // The results always call the operation `add`, whatever its name in the history.
     assert_eq!(analysis.worst_stale[0].known.f, "add");
     assert_eq!(check(&history(text), "add").attempt_count, 0);
 }
 
 #[test]
 fn long_history_with_large_reads_is_checked() {
-    // 4,000 adds, each followed by a read that contains every element except the one just added.
-    // Only the last element is therefore lost.
+    // The history has 4,000 adds. After each add, a read returns all earlier elements, but not the
+    // new one. No read ever returns the last element, so that element is lost.
     let elements: Vec<_> = (0..4000i64).map(crate::edn::Value::from).collect();
     let mut history = History::default();
     let template = crate::check::tests::operation("0 invoke read nil");

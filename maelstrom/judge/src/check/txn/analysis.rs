@@ -1,5 +1,5 @@
-//! Collects the anomalies of a history, and derives the verdict from the requested consistency
-//! models.
+//! Collects the anomalies in a history of transactions. The verdict depends on whether the
+//! requested consistency models forbid these anomalies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,13 +13,14 @@ use super::transaction::Transactions;
 use crate::check::{self, Analysis, CheckerError, Contradiction, Verdict};
 use crate::edn::Value;
 
-/// The maximum number of examples kept per anomaly. Each example contains whole transactions.
+/// The maximum number of examples kept per anomaly. The limit matters because each example contains
+/// whole transactions.
 const EXAMPLES_MAX: usize = 1_000;
 
 /// The maximum number of anomalies that an explanation describes.
 const EXPLAINED_MAX: usize = 3;
 
-/// The maximum number of counterexamples per anomaly that are returned in structured form.
+/// The maximum number of examples per anomaly that `contradictions` returns.
 const CONTRADICTIONS_MAX: usize = 5;
 
 /// The number of occurrences of one anomaly, with examples.
@@ -43,8 +44,8 @@ impl Anomalies {
         }
     }
 
-    /// Returns the *disputed* keys: those for which an anomaly makes the order of writes (the
-    /// version order) uncertain.
+    /// Returns the *disputed* keys. A key is disputed if an anomaly makes the key's version order
+    /// (the order of its writes) uncertain.
     fn disputed_keys(&self) -> BTreeSet<Value> {
         let examples = self
             .0
@@ -59,12 +60,12 @@ impl Anomalies {
 /// The consistency models that a history is checked against.
 pub struct RequestedModels {
     forbidden: BTreeSet<Anomaly>,
-    /// The first requested name that is not a known model.
+    /// The first requested model name that was not recognized.
     unknown_name: Option<String>,
 }
 
 impl RequestedModels {
-    /// Looks up models by name. An unrecognized name makes the verdict unknown.
+    /// Looks up models by name. If a name is not recognized, the verdict will be `Unknown`.
     pub fn from_names(names: &[String]) -> RequestedModels {
         let models = names.iter().filter_map(|name| model::find_by_name(name));
         let unknown = names
@@ -76,7 +77,8 @@ impl RequestedModels {
         }
     }
 
-    /// Returns a remark if the models forbid nothing, which makes every history valid.
+    /// Returns a note for the user if the models forbid no anomaly, because every history is then
+    /// valid.
     fn remark(&self) -> Option<String> {
         let forbids_nothing = self.forbidden.is_empty() && self.unknown_name.is_none();
         forbids_nothing.then(|| {
@@ -94,9 +96,9 @@ impl RequestedModels {
         self.forbidden.contains(&Anomaly::Cycle(stale))
     }
 
-    /// Returns the strongest kind of edge that a forbidden cycle can involve. From weakest to
-    /// strongest, the kinds are data dependencies, process order and real-time order. Searching
-    /// with a stronger kind would only add irrelevant edges.
+    /// Returns the strongest kind of edge that can occur in a forbidden cycle. From weakest to
+    /// strongest, the kinds are data dependencies, process order and real-time order. The cycle
+    /// search can ignore all stronger kinds.
     fn strongest_order(&self) -> Order {
         let order = |anomaly: &Anomaly| match anomaly {
             Anomaly::Cycle(class) => class.order,
@@ -110,8 +112,8 @@ impl RequestedModels {
     }
 }
 
-/// Finds cycles in the dependency graph. The graph includes process or real-time edges if the
-/// models require them.
+/// Finds cycles in the dependency graph, and adds them to `detected`. The graph includes edges for
+/// process order or real-time order if the requested models need them.
 pub fn find_cycles<'h>(
     txns: &Transactions<'h>,
     dependencies: &dyn Dependencies<'h>,
@@ -166,13 +168,14 @@ pub struct TxnAnalysis {
     /// The reason why the checker could not reach a verdict, if any.
     failure: Option<CheckerError>,
     detected: Anomalies,
-    /// The detected anomalies that affect the verdict: those that the requested models forbid, and
-    /// `EmptyTransactionGraph`.
+    /// The detected anomalies that affect the verdict. These are the anomalies that the requested
+    /// models forbid, plus `EmptyTransactionGraph` if it was detected.
     reported: BTreeSet<Anomaly>,
-    /// The keys whose version order is uncertain, because reads disagree about it or an update was
-    /// lost. A cycle through such a key may only be a symptom of that other anomaly, so
+    /// The keys whose version order is uncertain, because reads disagree about the order or an
+    /// update was lost. A cycle through such a key might be a mere symptom of that problem, so
     /// explanations prefer other cycles.
     disputed_keys: BTreeSet<Value>,
+    /// The consistency models that the history violates.
     boundary: Boundary,
     /// The verdict for a history in which no transaction depends on another.
     verdict_if_empty: Verdict,
@@ -206,22 +209,23 @@ impl TxnAnalysis {
         }
     }
 
-    /// Adds a note for the user that applies regardless of the verdict.
+    /// Adds a note for the user. The note is shown regardless of the verdict.
     pub(super) fn with_remark(mut self, remark: Option<String>) -> TxnAnalysis {
         self.remarks.extend(remark);
         self
     }
 
-    /// Makes a history without any dependencies invalid instead of unknown. Maelstrom does this for
-    /// the `txn-rw-register` workload, where such a history means that the nodes returned nothing
+    /// Requires at least one dependency between transactions. A history without dependencies then
+    /// gets the verdict `Invalid` instead of `Unknown`. Maelstrom does this for the
+    /// `txn-rw-register` workload, where such a history means that the nodes returned nothing
     /// useful.
     pub fn with_dependencies_demanded(mut self) -> TxnAnalysis {
         self.verdict_if_empty = Verdict::Invalid;
         self
     }
 
-    /// Returns the sorted names of the detected anomalies that affect the verdict under the
-    /// requested models.
+    /// Returns the names of the anomalies that affect the verdict, in sorted order. Omits anomalies
+    /// that the requested models permit.
     pub fn anomaly_types(&self) -> Vec<&'static str> {
         sorted_names(&self.reported)
     }
@@ -236,8 +240,8 @@ impl TxnAnalysis {
             .collect()
     }
 
-    /// Returns the name of each anomaly found, with a description that includes all stored
-    /// examples.
+    /// Returns the name and a description of each detected anomaly. A description includes all
+    /// stored examples.
     pub fn descriptions(&self) -> impl Iterator<Item = (&'static str, String)> {
         self.detected.0.iter().map(|(anomaly, occurrences)| {
             let mut text = format!("{}\nfound: {}", anomaly.meaning(), occurrences.count);
@@ -248,9 +252,9 @@ impl TxnAnalysis {
         })
     }
 
-    /// Returns the edges of an anomaly's example cycle, in order. This is the same cycle that
-    /// [`findings`](Analysis::findings) describes. The result is empty if the anomaly was not found
-    /// or is not a cycle.
+    /// Returns the edges of one cycle that shows the named anomaly, in order. This is the same
+    /// cycle that [`findings`](Analysis::findings) describes. The result is empty if the anomaly
+    /// was not found or is not a cycle.
     pub fn cycle(&self, anomaly: &str) -> &[Dependency] {
         let mut entries = self.detected.0.iter();
         let entry = entries.find(|(candidate, _)| candidate.name() == anomaly);
@@ -259,7 +263,8 @@ impl TxnAnalysis {
     }
 
     /// Returns the name and shortest cycle of each reported anomaly. Omits cycles through a
-    /// disputed key, which is a key whose order of writes is uncertain because of another anomaly.
+    /// disputed key. A key is disputed if another anomaly makes the order of the writes to that key
+    /// uncertain.
     pub fn cycles(&self) -> Vec<(&'static str, &[Dependency])> {
         let cycles = self.reported.iter().filter_map(|anomaly| {
             let examples = self.detected.0[anomaly].examples.iter();
@@ -272,21 +277,22 @@ impl TxnAnalysis {
         cycles.collect()
     }
 
-    /// Returns the undisputed example with the shortest text, or the shortest example if all are
-    /// disputed.
+    /// Returns the example with the shortest text. Prefers examples that involve no disputed key.
     fn smallest_example<'f>(&self, occurrences: &'f Occurrences) -> Option<&'f Example> {
         let examples = occurrences.examples.iter();
         examples.min_by_key(|example| (!self.is_undisputed(example), example.text.len()))
     }
 
-    /// Returns whether an example's cycle, if it has one, avoids all disputed keys.
+    /// Returns whether an example's cycle avoids all disputed keys. An example without a cycle is
+    /// undisputed.
     fn is_undisputed(&self, example: &Example) -> bool {
         let mut keys = example.cycle.iter().filter_map(|link| link.key.as_ref());
         keys.all(|key| !self.disputed_keys.contains(key))
     }
 
-    /// Returns the anomalies to explain: all anomalies if the checker itself failed, and otherwise
-    /// only the reported ones. Anomalies with only disputed examples come last.
+    /// Returns the anomalies to explain. These are normally the reported anomalies. If the checker
+    /// itself failed, the list includes every detected anomaly. An anomaly comes last if all of its
+    /// examples are disputed.
     fn anomalies_to_explain(&self) -> Vec<Anomaly> {
         let mut anomalies_to_explain: Vec<Anomaly> = match self.failure {
             Some(_) => self.detected.0.keys().copied().collect(),
@@ -330,7 +336,8 @@ impl TxnAnalysis {
         check::Finding::new(name, text, operations)
     }
 
-    /// Returns the models that the run violates, including models that were not requested.
+    /// Returns the consistency models that the history violates, including models that were not
+    /// requested. The weakest of them form the *boundary* between satisfied and violated models.
     pub fn boundary(&self) -> &Boundary {
         &self.boundary
     }
@@ -346,8 +353,9 @@ fn sorted_names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'s
 }
 
 impl Analysis for TxnAnalysis {
-    /// Returns whether Maelstrom would crash on this history. That happens if all reads of a list
-    /// agree on its order, but the list contains an element that no transaction appended.
+    /// Returns whether Maelstrom would abort the run because its checker crashes on this history.
+    /// That happens if a list contains an element that no transaction appended, and all reads agree
+    /// on the list's order.
     fn aborts_run(&self) -> bool {
         self.failure.as_ref().is_some_and(|failure| failure.fatal)
     }

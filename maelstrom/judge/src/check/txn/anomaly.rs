@@ -2,37 +2,38 @@
 
 use crate::check::Flaw;
 
-/// The shape of a dependency cycle, classified by its anti-dependencies. In an anti-dependency
-/// (`rw`), one transaction overwrites a version that another transaction read.
+/// The *shape* of a dependency cycle: which kinds of dependency it has, and how they are arranged.
+/// In an anti-dependency (`rw`), one transaction overwrites a version that another transaction
+/// read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Shape {
-    /// Only write dependencies: dirty writes.
+    /// The cycle has only write-write dependencies (a dirty write).
     G0,
-    /// Write and read dependencies: circular information flow.
+    /// The cycle has only write-write and write-read dependencies (circular information flow).
     G1c,
-    /// Exactly one anti-dependency: read skew or a lost update.
+    /// The cycle has exactly one anti-dependency, as in read skew or a lost update.
     GSingle,
-    /// Several anti-dependencies, none of them adjacent: a long fork.
+    /// The cycle has several anti-dependencies, and no two are adjacent, as in a long fork.
     GNonadjacent,
-    /// Adjacent anti-dependencies: write skew.
+    /// The cycle has adjacent anti-dependencies, as in write skew.
     G2,
 }
 
-/// The kind of ordering edge that a cycle uses in addition to data dependencies.
+/// The kind of edge that a cycle needs in addition to its data dependencies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Order {
-    /// No additional order: the cycle consists only of data dependencies.
+    /// No additional edges: the cycle consists only of data dependencies.
     Data,
-    /// The order in which each process executed its transactions.
+    /// Process edges: one process executed one transaction before the other.
     Process,
-    /// Real time: one transaction had ended before the other began.
+    /// Real-time edges: one transaction ended before the other began.
     Realtime,
 }
 
-/// The class of a cycle, such as `G-single-realtime`.
+/// The class of a cycle, such as `G1c-realtime`. It combines a shape and an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Class {
-    /// The arrangement of the cycle's anti-dependencies.
+    /// The kinds and the arrangement of the cycle's data dependencies.
     pub shape: Shape,
     /// The strongest kind of ordering edge in the cycle. `Data` is the weakest, and `Realtime` is
     /// the strongest.
@@ -40,7 +41,7 @@ pub struct Class {
 }
 
 impl Class {
-    /// Returns every class, most severe first. Each class comes after all classes that imply it.
+    /// Returns every class, most severe first. If class A implies class B, then A comes before B.
     pub fn all() -> impl Iterator<Item = Class> {
         [Order::Data, Order::Process, Order::Realtime]
             .into_iter()
@@ -56,13 +57,14 @@ impl Class {
             })
     }
 
-    /// Returns whether every model that forbids `other` also forbids this class. If so, it is
-    /// redundant to report a cycle of `other` in addition to a cycle of this class.
+    /// Returns whether this class implies `other`, that is, whether it is at least as severe. In
+    /// that case, every consistency model that forbids `other` also forbids this class. A report
+    /// that shows a cycle of this class can then omit the cycles of `other`.
     ///
-    /// A `G0` implies a `G1c`. A `G-single` implies a `G-nonadjacent`, which implies a `G2`. But
-    /// neither `G0` nor `G1c` implies one of the three shapes with anti-dependencies. A class also
-    /// implies the same shape with a stronger order, because adding process or real-time edges
-    /// never removes a cycle.
+    /// The shapes form two separate chains. In the first, `G0` implies `G1c`. In the second,
+    /// `G-single` implies `G-nonadjacent`, which implies `G2`. A class also implies the classes
+    /// with the same shape and a stronger order, because adding process or real-time edges never
+    /// removes a cycle.
     pub fn implies(self, other: Class) -> bool {
         let is_information_flow = |shape| matches!(shape, Shape::G0 | Shape::G1c);
         self.order <= other.order
@@ -82,11 +84,12 @@ pub enum Anomaly {
     IncompatibleOrder,
     /// An aborted read: a transaction read a value that a failed transaction wrote.
     G1a,
-    /// An intermediate read: a transaction read a value that its writer later overwrote.
+    /// An intermediate read: one transaction wrote a key more than once, and another transaction
+    /// read a value other than the last.
     G1b,
     /// A committed write is based on an aborted write.
     DirtyUpdate,
-    /// A transaction read a value that it wrote only later.
+    /// A transaction read one of its own writes before it had performed that write.
     FutureRead,
     /// A transaction's read contradicts its own earlier reads and writes.
     Internal,
@@ -133,12 +136,12 @@ impl Anomaly {
         }
     }
 
-    /// Returns whether the anomaly makes the version order of its key uncertain.
+    /// Returns whether the anomaly casts doubt on the version order of the key that it affects.
     pub fn makes_order_uncertain(self) -> bool {
         matches!(self.flaw(), Flaw::Disordered | Flaw::Overwritten)
     }
 
-    /// Returns the general category of the anomaly.
+    /// Returns the anomaly's general category (its `Flaw`). All checkers share these categories.
     pub fn flaw(self) -> Flaw {
         match self {
             Anomaly::DuplicateElements => Flaw::Duplicated,

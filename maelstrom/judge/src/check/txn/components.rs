@@ -1,21 +1,23 @@
 //! Finds strongly connected components: the parts of a graph in which every node can reach every
 //! other node. Every cycle lies within one component.
 //!
-//! [`cyclic_components`] takes the transaction dependency graph of a whole history, which may be
-//! large. [`Components`] takes any small graph as a list of edges.
+//! [`cyclic_components`] works on the dependency graph of all transactions in a history, which may
+//! be large. [`Components`] works on any small graph, given as a list of edges.
 
 use super::graph::{Graph, Node};
 use super::order::RealTime;
 
-/// Returns the strongly connected components that have more than one transaction. The edges are
-/// those of `graph` plus the real-time order. Each component is sorted, and the components are
-/// sorted by their first transaction.
+/// Returns the strongly connected components that have more than one transaction. Besides the edges
+/// of `graph`, the search follows the real-time order: a committed transaction precedes every
+/// transaction that began after it ended. Each component is sorted, and the components are sorted
+/// by their first transaction.
 pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     let node_count = graph.node_count();
-    // The vertices are the transactions, followed by one *moment* per committed transaction. A
-    // moment stands for that transaction's completion, and has edges from the transaction and from
-    // the previous moment. Each transaction has an edge from the last moment before it began. These
-    // few edges imply the whole real-time order.
+    // To represent the real-time order with few edges, add extra vertices called *moments*. Each
+    // moment stands for the completion of one committed transaction. The moments' vertex numbers
+    // start at `node_count` and increase with time. Each committed transaction has an edge to its
+    // moment, and each moment has an edge to the next moment. Each transaction also has an incoming
+    // edge, which comes from the last moment before the transaction's start.
     let predecessor = |vertex: usize, edge_index: usize| match vertex.checked_sub(node_count) {
         Some(moment) => match edge_index {
             0 => Some(time.ended_at(moment)),
@@ -46,8 +48,9 @@ pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     cyclic_components
 }
 
-/// Yields the strongly connected components of a graph in topological order. `predecessor(node, i)`
-/// returns the source of the node's `i`th incoming edge, or `None` if the node has no more edges.
+/// Calls `yield_component` for each strongly connected component, in topological order.
+/// `predecessor(node, i)` returns the source of the node's `i`th incoming edge, or `None` if `i` is
+/// past the last edge.
 ///
 /// This is Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972) on the
 /// reversed edges, with an explicit stack instead of recursion.
@@ -62,8 +65,9 @@ fn for_each_component(
     let mut preorder = vec![UNVISITED; node_count];
     let mut lowlink = preorder.clone();
     let mut visit_count = UNVISITED;
-    // `stack` holds the nodes whose component is not complete. `path` holds the nodes on the path to
-    // the current node, each with its next edge to follow.
+    // `stack` holds the visited nodes whose component has not been yielded yet. `path` is the
+    // current path of the depth-first search. It stores each node with the index of the next edge
+    // to follow.
     let mut stack: Vec<Node> = Vec::new();
     let mut path: Vec<(Node, usize)> = Vec::new();
     for root in 0..node_count {
@@ -108,9 +112,10 @@ fn for_each_component(
 /// The strongly connected components of a graph.
 #[derive(Default)]
 pub struct Components {
-    /// The component number of each node. Edges never lead to a component with a lower number.
-    /// Wherever the edges allow it, the components keep the order of the node numbers. So if the
-    /// nodes are in chronological order, the components are also roughly in chronological order.
+    /// The component number of each node. Components are numbered in topological order, so an edge
+    /// never leads to a lower number. Apart from that constraint, the numbering follows the order
+    /// of the nodes. For example, chronologically ordered nodes give roughly chronological
+    /// components.
     pub component_of: Vec<usize>,
     /// The nodes of each component, in ascending order.
     pub members: Vec<Vec<Node>>,
@@ -192,6 +197,7 @@ mod tests {
                 )
             };
             let links: Vec<(Node, Node)> = (0..node_count).map(|_| link()).collect();
+            // The start time of each transaction, and its end time if it committed.
             let spans: Vec<(usize, Option<usize>)> = (0..node_count)
                 .map(|node| {
                     (

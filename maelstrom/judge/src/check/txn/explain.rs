@@ -1,5 +1,8 @@
-//! Formats transactional anomalies as text and as EDN, including the reason for each edge of a
-//! dependency cycle. A *version* is a value of a register, or the last element of a list.
+//! Formats transactional anomalies as text and as EDN. For a dependency cycle, the output gives the
+//! reason for each edge.
+//!
+//! A *version* of a key is identified by a value. For a register, that is the register's value. For
+//! a list, it is the last element.
 
 use std::time::Duration;
 
@@ -21,7 +24,7 @@ pub enum DataType {
 }
 
 impl DataType {
-    /// Returns the value that represents a key's initial version in the results.
+    /// Returns the placeholder that the EDN results use for a key's initial version.
     fn initial_version(self) -> Value {
         match self {
             DataType::List => Value::keyword("elle.list-append/init"),
@@ -33,7 +36,7 @@ impl DataType {
 /// One example of an anomaly.
 #[derive(Clone, Debug)]
 pub struct Example {
-    /// The example as it appears in the results.
+    /// The example in EDN, as it appears in the results.
     pub edn: Value,
     /// The example as text. It may have several lines, and has no trailing newline.
     pub text: String,
@@ -41,9 +44,11 @@ pub struct Example {
     pub summary: Option<String>,
     /// The indices of the operations that prove the anomaly.
     pub operations: Vec<usize>,
-    /// The affected key and its affected versions, if the example concerns a single key.
+    /// The key and the versions that the anomaly involves, or `None` if it does not concern a
+    /// single key.
     pub subject: Option<(Value, Vec<Value>)>,
-    /// For a cycle, the dependency of each transaction on the previous one.
+    /// The edges of the dependency cycle, in order. The list is empty if the anomaly is not a
+    /// cycle.
     pub cycle: Vec<Dependency>,
 }
 
@@ -60,9 +65,9 @@ impl Example {
         }
     }
 
-    /// Creates an example of an anomalous read. `value` is the formatted result of the read,
-    /// `extra_fields` are added to the EDN, and `contradicted_fact` describes the fact that the
-    /// read contradicts.
+    /// Creates an example of an anomalous read. `value` is the formatted result of the read.
+    /// `extra_fields` are added to the EDN. `contradicted_fact` completes the sentence "it read
+    /// this value, but ...".
     pub fn for_read(
         txns: &Transactions<'_>,
         txn: &Transaction<'_>,
@@ -89,7 +94,7 @@ impl Example {
         }
     }
 
-    /// Sets the affected key and versions.
+    /// Sets the key and the versions that the anomaly involves.
     pub fn with_subject(self, key: &Value, versions: Vec<Value>) -> Example {
         Example {
             subject: Some((key.clone(), versions)),
@@ -97,7 +102,8 @@ impl Example {
         }
     }
 
-    /// Adds an operation to the proof, such as the writer of the value that was read.
+    /// Adds an operation to the list of operations that prove the anomaly. For an anomalous read,
+    /// for example, the caller may add the writer of the value.
     pub fn with_evidence(mut self, operation: usize) -> Example {
         self.operations.insert(0, operation);
         self
@@ -108,8 +114,8 @@ impl Example {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Dependency {
-    /// The history index of the first transaction's completion, or of its invocation if the
-    /// transaction never completed.
+    /// The history index of the first transaction. This is the index of its completion, or of its
+    /// invocation if it never completed.
     pub first: usize,
     /// The history index of the second transaction, which depends on the first.
     pub second: usize,
@@ -120,21 +126,23 @@ pub struct Dependency {
     /// The version that the first transaction wrote or read. It is `None` for the initial version,
     /// and for process and real-time order.
     pub version: Option<Value>,
-    /// The version that the second transaction wrote, or `None` if it only read the key.
+    /// The next version of the key, which the second transaction wrote. It is `None` if that
+    /// transaction only read the key.
     pub next: Option<Value>,
-    /// The positions of the two steps (micro-operations) that cause the dependency, in the first
-    /// and the second transaction. This is `None` for process and real-time order.
+    /// The two micro-operations (steps) that cause the dependency. The pair holds a position within
+    /// the first transaction and a position within the second. It is `None` for process and
+    /// real-time order.
     pub steps: Option<(usize, usize)>,
     /// A human-readable reason for the dependency. It refers to the transactions of the cycle as
     /// `T1`, `T2` and so on.
     pub reason: String,
 }
 
-/// Explains cycles using the evidence for their edges.
+/// Explains dependency cycles. For each edge, it looks up the operations that cause the edge.
 pub struct Explainer<'a, 'h> {
     /// The transactions.
     pub txns: &'a Transactions<'h>,
-    /// The source of the data dependencies.
+    /// Provides the data dependencies (`ww`, `wr` and `rw`) between the transactions.
     pub dependencies: &'a dyn Dependencies<'h>,
     /// The type of the objects that the transactions read and write.
     pub data_type: DataType,
@@ -238,7 +246,8 @@ impl<'h> Explainer<'_, 'h> {
         (dependency, Value::map(edn_entries))
     }
 
-    /// Returns the data dependency (link) between two transactions, with its key and versions.
+    /// Returns the `Link` between two transactions. A link is a data dependency, together with its
+    /// key and versions.
     fn find_link(&self, first: Node, second: Node, relation: Relation) -> Link<'h> {
         let mut matching_link = None;
         self.dependencies.links_to(second, &mut |link| {
@@ -253,7 +262,7 @@ impl<'h> Explainer<'_, 'h> {
     /// `T1`.
     fn format_reason(&self, a: &str, b: &str, link: &Link<'h>) -> String {
         let key = self.txns.keys[link.key as usize];
-        // `next` is missing only for read dependencies, whose reasons do not use it.
+        // `next` is missing only for `wr` dependencies, and the text for those does not use it.
         let [version, next] = [link.version, link.next].map(|value| value.unwrap_or(&Value::Nil));
         match (self.data_type, link.relation) {
             (DataType::List, Relation::Ww) => {
@@ -286,8 +295,8 @@ impl<'h> Explainer<'_, 'h> {
     }
 }
 
-/// Formats two times in seconds, with enough decimals to distinguish them. Returns `None` unless
-/// the first time is earlier.
+/// Formats two times in seconds, with enough decimals to distinguish them. Returns `None` if
+/// `first` is not earlier than `second`.
 fn format_distinct_times(first: Duration, second: Duration) -> Option<[String; 2]> {
     [3, 6, 9]
         .into_iter()

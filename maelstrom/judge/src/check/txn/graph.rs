@@ -1,16 +1,18 @@
 //! The dependency graph. Its nodes are transactions, and each edge (a *link*) means that one
-//! transaction must precede another.
+//! transaction (the *first*) must precede another (the *second*).
 //!
-//! Inferring dependencies is separate from searching them. The list and register checkers
-//! [yield](Dependencies) each link as a `Link`, which includes the evidence: the key, the versions
-//! and the micro-operations. The [`Graph`] stores only a `PackedLink`, which has the kind of
-//! dependency (the *relation*), because the search needs nothing else. The evidence is recomputed
-//! for the few links of a reported cycle. The [real-time order](super::order) is not stored in the
-//! graph, because it would need too many links.
+//! The checkers for list-append and register transactions infer the dependencies, and
+//! [yield](Dependencies) each one as a `Link`. A `Link` includes the evidence for the dependency:
+//! the key, the versions and the micro-operations. The search for cycles needs only the kind of
+//! dependency (the *relation*), so the [`Graph`] stores a smaller `PackedLink` instead. The
+//! evidence is recomputed for the few links of a reported cycle.
 //!
-//! Two transactions are often related in several ways. For example, the second may overwrite a
-//! value that the first one read, and also begin after the first one ended. Each relation can be
-//! part of different cycles, so the graph keeps all of them.
+//! The [real-time order](super::order) is not stored in the graph, because that order would need
+//! too many links.
+//!
+//! Two transactions are often related in several ways. For example, T2 may overwrite a value that
+//! T1 read, and may also begin after T1 ended. Each relation can be part of different cycles, so
+//! the graph keeps all of them.
 
 use super::transaction::Key;
 use crate::edn::Value;
@@ -94,8 +96,8 @@ impl Relations {
     }
 }
 
-/// A reference to one micro-operation (a read or write, also called a *step*) of a transaction. It
-/// is compact because a long history has millions of them.
+/// A reference to one micro-operation (a read or write, also called a *step*) of a transaction. The
+/// fields are only 32 bits wide, because a long history has millions of micro-operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Access {
     node: u32,
@@ -122,34 +124,35 @@ impl Access {
     }
 }
 
-/// A data dependency on a key: the transaction of `second` must follow the transaction of `first`.
+/// A dependency between two transactions that access the same key. The transaction that contains
+/// the step `first` must precede the transaction that contains the step `second`.
 #[derive(Clone, Copy, Debug)]
 pub struct Link<'h> {
     /// The kind of dependency.
     pub relation: Relation,
-    /// The relevant step of the transaction that comes first.
+    /// The step with which the first transaction accessed the key.
     pub first: Access,
-    /// The relevant step of the dependent transaction.
+    /// The step with which the second transaction accessed the key.
     pub second: Access,
     /// The key.
     pub key: Key,
     /// The version that the first transaction wrote or read, or `None` for the initial version.
     pub version: Option<&'h Value>,
-    /// The version that the second transaction wrote over `version`. It is `None` for a read
-    /// dependency, in which the second transaction only read the key.
+    /// The new version that the second transaction wrote in place of `version`. This is `None` for
+    /// a read dependency, because the second transaction then only read the key.
     pub next: Option<&'h Value>,
 }
 
 /// A source of links.
 pub trait Dependencies<'h> {
-    /// Yields every incoming link of a transaction, possibly including links from the transaction
-    /// to itself.
+    /// Calls `yield_link` for every incoming link of the transaction `second`. This may include
+    /// links from the transaction to itself.
     fn links_to(&self, second: Node, yield_link: &mut dyn FnMut(Link<'h>));
 }
 
 /// An incoming link of a transaction. A history of a million transactions has about ten million
-/// links, so each is packed into four bytes: the source transaction (below 2^27) in the high bits,
-/// and one low bit per relation.
+/// links, so each link is packed into four bytes. The high 27 bits hold the index of the source
+/// transaction, and the low five bits hold the set of relations.
 #[derive(Clone, Copy, Debug)]
 pub struct PackedLink(u32);
 
@@ -170,15 +173,17 @@ impl PackedLink {
 /// The dependencies between transactions, stored as adjacency lists of incoming links.
 #[derive(Debug)]
 pub struct Graph {
-    /// The offset in `links` of each node's incoming links, followed by the total number of links.
+    /// For each node, the index in `links` at which its incoming links start. One extra element at
+    /// the end holds the length of `links`.
     starts: Vec<u32>,
     /// The incoming links of all nodes. Several links may connect the same two transactions.
     links: Vec<PackedLink>,
 }
 
 impl Graph {
-    /// Builds a graph of `node_count` transactions. `links_to` yields the source and relation of
-    /// each incoming link of a transaction.
+    /// Builds a graph of `node_count` transactions. `links_to` receives a transaction and a
+    /// callback. For each incoming link of that transaction, it must pass the link's source and
+    /// relation to the callback.
     pub fn build(
         node_count: usize,
         mut links_to: impl FnMut(Node, &mut dyn FnMut(Node, Relation)),

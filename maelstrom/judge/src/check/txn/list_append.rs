@@ -1,8 +1,9 @@
 //! Checks transactions that append unique elements to lists and read entire lists.
 //!
 //! Lists are ideal for a checker, because each read reveals the order in which its elements were
-//! appended. The longest read of a key therefore determines the key's *version order* (the sequence
-//! of states that its list went through), from which all kinds of dependencies follow.
+//! appended. The longest read of a key therefore determines the key's *version order*: the sequence
+//! of states that the list went through. The write-write, write-read and read-write dependencies
+//! between transactions all follow from this order.
 
 mod reads;
 #[cfg(test)]
@@ -25,7 +26,7 @@ use versions::{Versions, as_list};
 ///
 /// - A model name is not recognized.
 /// - A read returns something other than a list.
-/// - No transaction depends on another.
+/// - No transaction depends on another, so there is nothing to check.
 /// - An element was appended twice to one list.
 /// - All reads of a list agree on its order, but the list contains an element that no transaction
 ///   appended.
@@ -57,7 +58,11 @@ pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     TxnAnalysis::new(DataType::List, &requested, anomalies, failure)
 }
 
-/// Infers dependencies from lists.
+/// Infers the dependencies between transactions from the version orders of the lists.
+///
+/// In the dependency graph, a `Node` is a transaction and a `Link` is an edge. An `Access`
+/// identifies one micro-operation of a transaction. A link's `second` access depends on its `first`
+/// access.
 struct Lists<'a, 'h> {
     txns: &'a Transactions<'h>,
     versions: &'a Versions<'h>,

@@ -1,5 +1,5 @@
-//! Finds lost updates: several transactions that read the same version (value) of a key and then
-//! each wrote the key.
+//! Finds lost updates. A lost update occurs when several transactions read the same version (value)
+//! of a key, and each of them then writes that key.
 
 use super::analysis::Anomalies;
 use super::anomaly::Anomaly;
@@ -14,22 +14,23 @@ use crate::history::Operation;
 #[derive(Clone, Copy)]
 struct Update<'h> {
     key: Key,
-    /// The length of `version` if it is a list, or 0 otherwise. Comparing lengths distinguishes
-    /// most versions cheaply.
+    /// The length of `version` if it is a list, or 0 otherwise. Most versions of a list differ in
+    /// length, and lengths are cheaper to compare than whole lists.
     length: u32,
     version: &'h Value,
+    /// The transaction's index, which is also its node in the dependency graph.
     node: Node,
 }
 
 /// Finds the versions that more than one transaction read and then overwrote.
 ///
-/// Only a transaction's first read of a key counts, and only if the transaction wrote the key
-/// later.
+/// For each transaction and key, this function considers only the first read. That read counts if
+/// the transaction later wrote the key.
 pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
     let mut updates: Vec<Update<'_>> = Vec::new();
-    // For each key, the latest transaction that read the key, and the version that this transaction
-    // read first. The version is cleared when that transaction writes the key, so that further
-    // writes do not count again.
+    // For each key, `first_reads` holds `(reader, version)`. `reader` is the latest transaction
+    // that read the key, and `version` is the result of its first read. `version` becomes `None`
+    // when `reader` writes the key, so that a second write is not counted as another update.
     let mut first_reads: Vec<Option<(Node, Option<&Value>)>> = vec![None; txns.keys.len()];
     for (node, txn) in txns.committed() {
         for micro_op in &txn.micro_ops {
@@ -49,7 +50,7 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
     }
     updates.sort_unstable_by_key(|update| (update.key, update.length, update.node));
     for updates in updates.chunk_by_mut(|a, b| (a.key, a.length) == (b.key, b.length)) {
-        // Compare whole lists only if their lengths are equal.
+        // These versions have the same key and length, so they must be compared in full.
         if updates.len() > 1 {
             updates.sort_by_key(|update| normalize(update.version));
             let by_version = updates.chunk_by(|a, b| normalize(a.version) == normalize(b.version));

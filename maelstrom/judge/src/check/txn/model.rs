@@ -1,11 +1,14 @@
 //! The table of consistency models. Each row lists a model's forbidden anomalies and the weaker
 //! models that it implies.
 //!
-//! A model forbids the anomalies in its own table row, plus everything that its weaker models
-//! forbid. One table therefore determines both whether an anomaly matters to the requested models,
-//! and which models a run violates. The models come from Adya's thesis ("Weak Consistency", 1999)
-//! and from Cerone, Bernardi and Gotsman ("A Framework for Transactional Consistency Models with
-//! Atomic Visibility", 2015), plus their session and strong variants.
+//! A model forbids the anomalies in its own row, plus everything that those weaker models forbid.
+//! The table answers two questions: whether the models that the user selected forbid an anomaly,
+//! and which models a run violates.
+//!
+//! The models come from Adya's thesis ("Weak Consistency", 1999) and from Cerone, Bernardi and
+//! Gotsman ("A Framework for Transactional Consistency Models with Atomic Visibility", 2015). The
+//! table also has `strong-session-*` variants, which add process order, and `strong-*` variants,
+//! which add real-time order.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +26,8 @@ pub struct Model {
     /// The weaker models that this model directly implies. A history that violates one of them also
     /// violates this model.
     implies: &'static [&'static str],
-    /// The anomalies that this model forbids in addition to those of the weaker models.
+    /// The anomalies that this model forbids. The list need not repeat anomalies that the weaker
+    /// models forbid.
     forbids: &'static [Anomaly],
 }
 
@@ -45,12 +49,13 @@ const fn cycle(shape: Shape, order: Order) -> Anomaly {
     Cycle(Class { shape, order })
 }
 
-/// Every model, weakest first. Each row has the name, the aliases, the implied models and the
-/// forbidden anomalies.
+/// All models. Each model comes after the weaker models that it implies. A row has the name, the
+/// aliases, the implied models and the forbidden anomalies.
 ///
-/// The models in the last group, from `view-serializable` on, are accepted as names but forbid
-/// nothing here. They apply to single operations, or rely on orders that cannot be inferred from
-/// the dependencies between transactions.
+/// The last group of rows starts at `view-serializable`. Users may select these models, but this
+/// checker cannot detect violations of them, so their rows list no anomalies. Some of these models
+/// apply only to single operations. The others rely on orders that cannot be inferred from the
+/// dependencies between transactions.
 #[rustfmt::skip]
 static MODELS: &[Model] = &[
     model("read-uncommitted", &["PL-1"], &[],
@@ -163,8 +168,9 @@ impl Model {
     }
 }
 
-/// The models that a run violates. The weakest of them form the boundary between the models that
-/// the run satisfies and those that it does not. The field names are Elle's.
+/// The models that a run violates. The weakest violated models form the *boundary* between the
+/// satisfied models and the violated ones. The fields are named after `:not` and `:also-not` in
+/// Elle's results.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Boundary {
     /// The weakest violated models.

@@ -1,11 +1,15 @@
-//! The real-time order: one transaction precedes another if the first ended before the second
+//! The real-time order of transactions. Transaction A *precedes* transaction B if A ended before B
 //! began.
+//!
+//! Transactions are the nodes of the dependency graph, so a `Node` is the index of a transaction.
 
 use super::graph::Node;
 
-/// The real-time order of a history. There are far too many ordered pairs to list. But the
-/// predecessors of a transaction are always a prefix of `completed`, so it is enough to store the
-/// length of that prefix.
+/// The real-time order of a history.
+///
+/// Listing every ordered pair would take far too much space. Instead, the committed transactions
+/// are sorted by end time. The predecessors of any transaction form a prefix of that list, so only
+/// the length of the prefix is stored.
 #[derive(Clone, Debug, Default)]
 pub struct RealTime {
     /// The committed transactions, in completion order.
@@ -15,8 +19,8 @@ pub struct RealTime {
 }
 
 impl RealTime {
-    /// Builds the order from each transaction's start time and, if it definitely committed, its end
-    /// time. The end times must be ascending.
+    /// Builds the order from one `(start, end)` pair per transaction. `end` is `Some` only for a
+    /// transaction that is known to have committed. The end times must be in ascending order.
     pub fn new(spans: impl Iterator<Item = (usize, Option<usize>)> + Clone) -> RealTime {
         let completed = spans.clone().zip(0..);
         let completed = completed.filter_map(|((_, end), node)| Some((end?, node)));
@@ -29,30 +33,34 @@ impl RealTime {
         }
     }
 
-    /// Returns whether no transaction ended before another one began.
+    /// Returns whether the order is empty, which means that no transaction has a predecessor.
     pub fn is_empty(&self) -> bool {
         self.predecessor_counts.iter().all(|count| *count == 0)
     }
 
-    /// Returns the number of moments. A *moment* is an auxiliary node of the dependency graph that
-    /// represents the completion of one transaction. It has incoming edges from that transaction
-    /// and from the previous moment. A transaction then needs only one incoming edge, from the last
-    /// moment before it began, to be reachable from all its predecessors.
+    /// Returns the number of moments.
+    ///
+    /// A *moment* is an auxiliary node in the dependency graph that represents the end of one
+    /// transaction. Each moment has two incoming edges: one from that transaction, and one from the
+    /// previous moment. Each transaction has an incoming edge from the last moment before its
+    /// start. These edges form a path to the transaction from each of its predecessors.
     pub fn moment_count(&self) -> usize {
         self.completed.len()
     }
 
-    /// Returns the last moment before a transaction began, or `None` if there is none.
+    /// Returns the last moment before transaction `node` began, or `None` if there is no such
+    /// moment.
     pub fn moment_before(&self, node: Node) -> Option<usize> {
         (*self.predecessor_counts.get(node)? as usize).checked_sub(1)
     }
 
-    /// Returns the transaction that ended at a moment.
+    /// Returns the transaction whose end is represented by `moment`.
     pub fn ended_at(&self, moment: usize) -> Node {
         self.completed[moment] as Node
     }
 
-    /// Yields each pair `(i, j)` for which `nodes[i]` directly precedes `nodes[j]` in real time.
+    /// Calls `yield_pair(i, j)` whenever `nodes[i]` directly precedes `nodes[j]` in real time.
+    /// Pairs that follow by transitivity are omitted.
     pub fn for_each_edge(&self, nodes: &[Node], yield_pair: impl FnMut(usize, usize)) {
         if !self.completed.is_empty() {
             let completion_rank = |node: Node| self.completed.binary_search(&(node as u32)).ok();
@@ -68,18 +76,21 @@ impl RealTime {
     }
 }
 
-/// Yields pairs of indices into `spans` such that the first span ended before the second began. A
-/// *span* is a start time and an optional end time. A span without an end precedes nothing.
+/// Calls `yield_pair(i, j)` whenever `spans[i]` directly precedes `spans[j]`. A *span* is a start
+/// time and an optional end time. A span without an end never precedes another span.
 ///
-/// Pairs that follow by transitivity are omitted. To find the remaining pairs, the function goes
-/// through the events in time order and keeps a *frontier*: the completed spans that do not precede
-/// any other completed span. A span directly follows the spans that are in the frontier when it
-/// begins. When it ends, it replaces those spans in the frontier. The spans in the frontier all
-/// overlap, so a span has at most as many direct predecessors as there are concurrent clients.
+/// Pairs that follow by transitivity are omitted. To find the direct pairs, the function visits the
+/// start and end times in order. It maintains a *frontier*: the ended spans that do not precede any
+/// other ended span. When a span starts, its direct predecessors are the spans in the frontier.
+/// When the span ends, it replaces those predecessors in the frontier.
+///
+/// The spans in the frontier all overlap in time. The number of direct predecessors is therefore at
+/// most the number of concurrent clients.
 pub fn for_each_successor(
     spans: &[(usize, Option<usize>)],
     mut yield_pair: impl FnMut(usize, usize),
 ) {
+    // Each event is `(time, has_ended, span index)`. At equal times, starts sort before ends.
     let mut events: Vec<(usize, bool, usize)> = Vec::new();
     for (span, (start, end_time)) in spans.iter().enumerate() {
         events.push((*start, false, span));

@@ -1,10 +1,10 @@
-//! Checks transactions that read registers and write unique values to them.
+//! Checks histories of transactions over read-write registers. Every write to a register must use a unique value.
 //!
-//! A write erases a register's previous value, so little is known about the *version order*: the
-//! order in which the register's values (versions) were written. Only two rules apply. The initial
-//! version comes first. If a transaction reads one version and writes another, the version read
-//! precedes the version written. Write dependencies are visible only through such reads, so a
-//! history of registers reveals less than a history of [lists](super::list_append).
+//! Each value of a register is a *version*, and the *version order* is the order in which the versions were written. A
+//! write erases the previous version, so the checker can infer only part of that order, from two rules. First, the
+//! initial version precedes all others. Second, if a transaction reads version `a` of a register and then writes
+//! version `b`, then `a` precedes `b`. A write-write dependency is visible only if the later writer read the register
+//! first. A history of registers therefore reveals less than a history of [lists](super::list_append).
 
 mod reads;
 mod recency;
@@ -25,14 +25,15 @@ use versions::{Versions, external_reads, external_writes};
 /// Checks the `txn` operations of a history against consistency models. The model names are the
 /// same as for Maelstrom's `--consistency-models` option.
 ///
-/// The verdict is unknown if a model name is not recognized, if a value that was read has several
-/// writers, or if no transaction depends on another.
+/// The verdict is unknown in three cases: a model name is not recognized, a read returned a value that several
+/// transactions wrote, or there are no dependencies between transactions.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, false)
 }
 
-/// Like [`check`], but if the models forbid stale reads, also uses real time to order versions.
-/// Maelstrom's checker never does this, so it finds fewer anomalies than this function.
+/// Like [`check`], but also infers the version order from the real-time order of transactions, provided that the models
+/// forbid stale reads. Maelstrom's checker never uses real time in this way, so this function can find anomalies that
+/// Maelstrom misses.
 pub fn check_in_real_time(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, true)
 }
@@ -69,7 +70,7 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
         .with_remark(unwritten_value_remark)
 }
 
-/// Infers dependencies from registers.
+/// Infers the dependencies between transactions from their reads and writes and from the version order.
 struct Registers<'a, 'h> {
     txns: &'a Transactions<'h>,
     versions: &'a Versions<'h>,
@@ -81,6 +82,8 @@ impl<'h> Dependencies<'h> for Registers<'_, 'h> {
         if !txn.is_ok() {
             return;
         }
+        // An *external* read is a read of a key that the transaction has not accessed before. An external write is the
+        // transaction's last write to a key.
         for (step, read) in external_reads(txn).filter(|(_, read)| !read.value.is_nil()) {
             for first in self.versions.writers(read.key, read.value) {
                 yield_link(Link {
@@ -113,6 +116,7 @@ impl<'h> Dependencies<'h> for Registers<'_, 'h> {
                 writers.for_each(|writer| add_link(Relation::Ww, writer, Some(version)));
                 readers.for_each(|reader| add_link(Relation::Rw, reader, Some(version)));
             }
+            // Every write follows the initial version (`nil`), so it also follows every read of that version.
             let readers = self.versions.readers(key, &Value::Nil);
             readers.for_each(|reader| add_link(Relation::Rw, reader, None));
         }

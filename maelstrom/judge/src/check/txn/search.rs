@@ -1,30 +1,32 @@
-//! Searches the dependency graph for a short cycle of each class of anomaly.
+//! Searches the dependency graph for cycles, and picks a short example of each class of anomaly.
 //!
 //! A *link* is an edge between two transactions. It has one or more *relations*: write dependency
 //! (`ww`), read dependency (`wr`), anti-dependency (`rw`), process order or real-time order.
 //!
-//! The search handles one strongly connected component at a time, starting with the most severe
-//! class. It skips a class that is [implied](Class::implies) by a cycle that it has already found.
-//! It decides whether a component has a cycle of some class by reachability, and by the components
-//! of a subgraph or product graph. No class is missed because of a time limit. Only the effort
-//! spent on finding a *shorter* example is limited.
+//! The search handles one strongly connected component at a time, and tries the most severe class
+//! first. If a cycle that was already found [implies](Class::implies) another class, that class is
+//! skipped. The algorithms below have no time limit, so they never give up on a class. Only the
+//! search for a *shorter* example has a limited budget.
 //!
-//! If a link has several relations, a cycle gets the most severe class that those relations allow.
-//! So a link counts as an anti-dependency only if it has no other relation that the class may use.
-//! One cycle can therefore have different classes with and without real-time order. For example,
-//! two transactions that each overwrite a value read by the other form a `G2`. If one ended before
-//! the other began, they also form a `G-single-realtime`.
+//! If a link has several relations, the cycle is classified by the relation that gives the most
+//! severe class. A link therefore counts as an anti-dependency only if the class allows none of the
+//! link's other relations. As a result, the class of a cycle can depend on whether real-time order
+//! is allowed. For example, suppose that each of two transactions overwrites a value that the other
+//! transaction read. They form a `G2`. If one transaction ended before the other began, they also
+//! form a `G-single-realtime`.
 //!
 //! Each class is found as follows:
 //!
 //! - `G0`, `G1c`, `G2`: take the subgraph of links that the class allows. The cycle must contain a
-//!   certain kind of link, such as an anti-dependency for `G2`. Such a link lies on a cycle if and
-//!   only if both its ends are in the same component of that subgraph.
-//! - `G-single`: an anti-dependency lies on a cycle without other anti-dependencies if and only if
-//!   its target reaches its source through other kinds of links.
-//! - `G-nonadjacent`: the cycles without adjacent anti-dependencies are the cycles of a product
-//!   graph whose nodes carry one extra bit: whether the last link was an anti-dependency. Such a
-//!   cycle can be missed if the component also has a `G0` or `G1c`.
+//!   certain kind of link, called a *pivot*. For example, the pivots of `G2` are anti-dependencies.
+//!   A pivot lies on a cycle if and only if both its ends are in the same component of that
+//!   subgraph.
+//! - `G-single`: the cycle has exactly one anti-dependency. So look for a path of other links that
+//!   leads from the target of an anti-dependency back to its source.
+//! - `G-nonadjacent`: build a *product graph*, in which each node is a transaction plus one bit.
+//!   The bit records whether the last link was an anti-dependency, and if so, the next link must
+//!   not be one. The cycles of this graph are the cycles without adjacent anti-dependencies. The
+//!   search can miss such a cycle if the component also has a `G0` or `G1c`.
 
 mod paths;
 
@@ -35,7 +37,8 @@ use super::order::RealTime;
 pub use paths::PathFinder;
 use paths::pivots_on_cycles;
 
-/// A cycle in which each transaction depends on the previous one, and the first on the last.
+/// A dependency cycle. Each transaction depends on the previous transaction, and the first
+/// transaction depends on the last.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cycle {
     /// The class, as determined by the relations of the links.
@@ -46,9 +49,9 @@ pub struct Cycle {
     pub relations: Vec<Relation>,
 }
 
-/// Returns cycles whose links come from `graph` or from the real-time order. Each component yields
-/// at most one cycle per class. A class is omitted if the class of another cycle in the same
-/// component implies it.
+/// Finds cycles, using both the links of `graph` and the real-time order. Each component yields at
+/// most one cycle per class. A cycle is omitted if another cycle in the same component already
+/// implies its class.
 pub fn cycles(graph: &Graph, time: &RealTime) -> Vec<Cycle> {
     let mut local_index = vec![0; graph.node_count()];
     let cyclic_components = cyclic_components(graph, time).into_iter();
@@ -61,13 +64,14 @@ pub fn cycles(graph: &Graph, time: &RealTime) -> Vec<Cycle> {
         .collect()
 }
 
-/// Returns the relations other than anti-dependencies that a cycle of `class` may use.
+/// Returns the relations that a cycle of `class` may use, leaving out the anti-dependency (`rw`).
 fn non_anti_relations(class: Class) -> Relations {
     let data: &[Relation] = match class.shape {
         Shape::G0 => &[Relation::Ww],
         _ => &[Relation::Ww, Relation::Wr],
     };
     let order: &[Relation] = match class.order {
+        // `Data` means that only data dependencies are allowed.
         Order::Data => &[],
         Order::Process => &[Relation::Process],
         Order::Realtime => &[Relation::Process, Relation::Realtime],
@@ -99,8 +103,8 @@ fn class_of(relations: &[Relation]) -> Class {
 /// A strongly connected component, with its transactions renumbered from 0.
 struct Component<'a> {
     nodes: &'a [Node],
-    /// The outgoing links of each transaction, as the target and all relations to it, sorted by
-    /// target.
+    /// The outgoing links of each transaction, sorted by target. Each link is a pair of its target
+    /// and its relations.
     links: Vec<Vec<(usize, Relations)>>,
 }
 
@@ -114,8 +118,8 @@ impl<'a> Component<'a> {
         let mut links = vec![Vec::new(); nodes.len()];
         for (second, &node) in nodes.iter().enumerate() {
             for edge in graph.links_to(node) {
-                // `local_index` also holds indices of other components, so verify that the node is in
-                // this one.
+                // `local_index` also has entries for the nodes of other components, so verify that
+                // the source belongs to this component.
                 let first = local_index[edge.source()];
                 if nodes.get(first) == Some(&edge.source()) {
                     links[first].push((second, edge.relations()));
@@ -146,8 +150,8 @@ impl<'a> Component<'a> {
             let Some(walk) = self.find_cycle(class) else {
                 continue;
             };
-            // Classify the cycle again, because in rare cases it has a different class than the one
-            // searched for.
+            // In rare cases, the cycle's actual class differs from `class`, so compute the class
+            // from the cycle's links.
             let cycle = self.classify(&walk, class.order);
             let cycle = cycle.expect("a cycle follows allowed links");
             if !cycles_found
@@ -160,9 +164,9 @@ impl<'a> Component<'a> {
         cycles_found
     }
 
-    /// Assigns the most severe possible class to the cycle through the transactions in `walk`.
-    /// `order` determines whether process and real-time relations may be used. Returns `None` if
-    /// some link has only relations that may not be used.
+    /// Builds the cycle through the transactions in `walk`, and gives it the most severe class
+    /// possible. `order` determines whether process and real-time relations are allowed. Returns
+    /// `None` if some link has no allowed relation.
     fn classify(&self, walk: &[usize], order: Order) -> Option<Cycle> {
         let next = walk.iter().cycle().skip(1);
         let link = |(&first, &second): (&usize, &usize)| {
@@ -194,8 +198,8 @@ impl<'a> Component<'a> {
         })
     }
 
-    /// Finds a short cycle of `class`. Assumes that the component has no cycle whose class implies
-    /// `class`.
+    /// Finds a short cycle of `class`, and returns its transactions. The caller must have ruled out
+    /// the classes that imply `class`.
     fn find_cycle(&self, class: Class) -> Option<Vec<usize>> {
         let non_anti_relations = non_anti_relations(class);
         let is_non_anti = |link: Relations| link.intersects(non_anti_relations);
@@ -220,7 +224,7 @@ impl<'a> Component<'a> {
         }
     }
 
-    /// Returns the links whose relations satisfy `predicate`.
+    /// Returns the source and target of each link whose relations satisfy `predicate`.
     fn links_matching(
         &self,
         predicate: impl Fn(Relations) -> bool,
@@ -269,6 +273,8 @@ impl<'a> Component<'a> {
         is_anti: impl Fn(Relations) -> bool,
         is_non_anti: impl Fn(Relations) -> bool,
     ) -> Option<Vec<usize>> {
+        // Transaction `t` becomes two product nodes. An anti-dependency leads to node `2 * t + 1`,
+        // and any other link leads to node `2 * t`.
         let node_count = 2 * self.nodes.len();
         let product_node = |node: usize, is_anti: bool| 2 * node + usize::from(is_anti);
         let anti_links = self.links_matching(is_anti);
@@ -281,11 +287,11 @@ impl<'a> Component<'a> {
                     .map(|is_anti| (product_node(first, is_anti), product_node(second, false)))
             });
         let links: Vec<(usize, usize)> = anti_links.chain(non_anti_links).collect();
-        // The links that lead to an odd-numbered product node are exactly the anti-dependencies.
+        // The pivots are the anti-dependencies, which are the links to odd-numbered product nodes.
         let pivots = links.iter().copied().filter(|link| link.1 % 2 == 1);
-        // A walk in the product graph may visit a transaction twice by going around a G0 or G1c
-        // cycle. Reject such a walk: without that detour, two anti-dependencies are adjacent, so
-        // the walk is really a G2.
+        // A walk in the product graph may visit a transaction twice, by making a detour around a
+        // `G0` or `G1c` cycle. Reject such a walk. Without the detour, two anti-dependencies would
+        // be adjacent, so the cycle is really a `G2`.
         let is_simple = |walk: &[usize]| {
             let mut nodes: Vec<usize> = walk.iter().map(|state| state / 2).collect();
             nodes.sort_unstable();

@@ -5,8 +5,10 @@ use crate::check::{Analysis, Verdict};
 use crate::history::History;
 use crate::notation::history;
 
-/// Returns the invocation and completion of a transaction such as `[[:append x 1] [:r y [2 3]]]`.
-/// The outcome is `ok`, or `fail` or `info` if `txn` starts with that word.
+/// Returns the invocation and the completion of a transaction, as lines of a history.
+///
+/// `txn` is a list of micro-operations, such as `[[:append x 1] [:r y [2 3]]]`. The outcome is `ok` by default. To
+/// choose another outcome, put `fail` or `info` before the list.
 fn entries(process: u64, txn: &str) -> [String; 2] {
     let (outcome, steps) = match txn.split_once(' ') {
         Some((outcome @ ("fail" | "info"), steps)) => (outcome, steps),
@@ -15,7 +17,7 @@ fn entries(process: u64, txn: &str) -> [String; 2] {
     ["invoke", outcome].map(|kind| format!("{process} {kind} txn {steps}"))
 }
 
-/// Returns a history in which all transactions are concurrent, each in its own process.
+/// Returns a history in which all transactions are concurrent. Each transaction runs in its own process.
 pub fn concurrent(txns: &[&str]) -> History {
     let entries = (0..).zip(txns).map(|(process, txn)| entries(process, txn));
     let (invocations, completions): (Vec<String>, Vec<String>) =
@@ -23,7 +25,8 @@ pub fn concurrent(txns: &[&str]) -> History {
     history(&[invocations, completions].concat().join("\n"))
 }
 
-/// Returns a history in which the transactions run one after another, each in the given process.
+/// Returns a history in which the transactions run one after another. Each pair holds a process number and a
+/// transaction.
 pub fn sequential(txns: &[(u64, &str)]) -> History {
     let entries = txns
         .iter()
@@ -31,13 +34,13 @@ pub fn sequential(txns: &[(u64, &str)]) -> History {
     history(&entries.collect::<Vec<_>>().join("\n"))
 }
 
-/// Converts model names to owned strings.
+/// Converts the names of consistency models to owned strings.
 pub fn models(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
-/// Asserts that an analysis reports exactly `anomalies`, explains them, and has the verdict
-/// `invalid`. If `anomalies` is empty, the verdict must be `valid`.
+/// Asserts that `analysis` reports exactly the given anomalies. If the list is empty, the verdict must be `valid`.
+/// Otherwise the verdict must be `invalid`, and the analysis must have an explanation.
 #[track_caller]
 pub fn assert_reports(analysis: &TxnAnalysis, anomalies: &[&str]) {
     let text = analysis.explanation();

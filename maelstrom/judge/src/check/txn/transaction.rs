@@ -9,22 +9,22 @@ use crate::check::interner::Interner;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 
-/// A key, numbered in order of first appearance.
+/// The number that identifies a key. Keys are numbered in order of first appearance.
 pub type Key = u32;
 
-/// A micro-operation: one read or write of a transaction.
+/// A micro-operation: one read or write within a transaction.
 #[derive(Clone, Copy, Debug)]
 pub struct MicroOp<'h> {
     /// Whether this is a read (`[:r k v]`) rather than a write (`[:append k v]` or `[:w k v]`).
     pub is_read: bool,
     /// The key.
     pub key: Key,
-    /// Whether the step interacts with other transactions. A read is external if no earlier step of
-    /// the same transaction accessed its key. A write is external if it is the transaction's last
-    /// write to its key.
+    /// Whether the step is *external*, which means that it interacts with other transactions. A
+    /// read is external if it is the transaction's first access to that key. A write is external if
+    /// it is the transaction's last write to that key.
     pub is_external: bool,
-    /// The value read or written. Reads of a transaction that did not end `ok` have the value
-    /// `nil`.
+    /// The value that was read or written. For a read, it is `nil` if the transaction's outcome is
+    /// not `ok`.
     pub value: &'h Value,
 }
 
@@ -35,7 +35,7 @@ pub struct Transaction<'h> {
     pub operation: &'h Operation,
     /// The invocation, if the history has it.
     invocation: Option<&'h Operation>,
-    /// `Ok`, `Fail`, or `Info` if the outcome is unknown.
+    /// The outcome: `Ok` (committed), `Fail` (aborted) or `Info` (unknown).
     pub outcome: Kind,
     /// The steps, in order.
     pub micro_ops: Box<[MicroOp<'h>]>,
@@ -57,7 +57,7 @@ impl<'h> Transaction<'h> {
         self.outcome == Kind::Fail
     }
 
-    /// Returns the reads with their positions.
+    /// Returns the reads, each with its index in `micro_ops`.
     pub fn reads(&self) -> impl Iterator<Item = (usize, &MicroOp<'h>)> {
         self.micro_ops
             .iter()
@@ -65,7 +65,7 @@ impl<'h> Transaction<'h> {
             .filter(|(_, micro_op)| micro_op.is_read)
     }
 
-    /// Returns the writes with their positions.
+    /// Returns the writes, each with its index in `micro_ops`.
     pub fn writes(&self) -> impl Iterator<Item = (usize, &MicroOp<'h>)> {
         self.micro_ops
             .iter()
@@ -79,19 +79,19 @@ impl<'h> Transaction<'h> {
 pub struct Transactions<'h> {
     /// The transactions. Their indices are the nodes of the dependency graph.
     pub all: Vec<Transaction<'h>>,
-    /// Each key as it appears in the history, indexed by the key's number.
+    /// The keys as they appear in the history. A `Key` is an index into this list.
     pub keys: Vec<&'h Value>,
 }
 
 impl<'h> Transactions<'h> {
-    /// Parses the `txn` operations of clients. `write_function` is the name of the write function: `append`
-    /// or `w`.
+    /// Parses the clients' `txn` operations. `write_function` is the name that marks a step as a
+    /// write, either `append` or `w`.
     ///
     /// # Errors
     ///
-    /// Returns an error that names the first invalid operation. An operation is invalid if it is
-    /// not a sequence of `[f k v]` in which `f` is `r` or the write function, or if it ended `ok`
-    /// and the steps of the reply differ from those of the request.
+    /// Returns an error that names the first invalid operation. An operation must be a sequence of
+    /// steps `[f k v]`, where `f` is `r` or `write_function`. If the outcome is `ok`, the reply
+    /// must also have the same steps as the request.
     pub fn parse(history: &'h History, write_function: &str) -> Result<Transactions<'h>, String> {
         let mut parsed = Transactions::default();
         let mut keys = Interner::default();
@@ -153,16 +153,20 @@ impl<'h> Transactions<'h> {
     /// Returns the real-time order of the transactions. Failed transactions neither precede nor
     /// follow any other transaction.
     pub fn real_time(&self) -> RealTime {
+        // Each pair holds the history indexes of a start and an end. A failed transaction gets the
+        // earliest start and no end, which makes it concurrent with all other transactions.
         RealTime::new(self.all.iter().map(|txn| match txn.outcome {
             Kind::Ok => (txn.start_entry().index, Some(txn.operation.index)),
             Kind::Fail => (0, None),
-            // A transaction with an unknown outcome has no end time, because it may take effect
-            // after all others.
+            // A transaction with an unknown outcome has no end, because it may take effect after
+            // all other transactions.
             Kind::Info | Kind::Invoke => (txn.start_entry().index, None),
         }))
     }
 
-    /// Returns, for each committed transaction, the previous committed transaction of its process.
+    /// Returns each transaction's predecessor, which is the previous committed transaction of the
+    /// same process. The entry is `None` if there is no predecessor, or if the transaction itself
+    /// is not known to have committed.
     pub fn session_predecessors(&self) -> Vec<Option<Node>> {
         let mut last_by_process: BTreeMap<Process, Node> = BTreeMap::new();
         let mut predecessors = vec![None; self.all.len()];
@@ -178,7 +182,8 @@ impl<'h> Transactions<'h> {
     }
 }
 
-/// For each key, the last transaction that accessed it and the last transaction that wrote it.
+/// For each key, the index of the last transaction that accessed the key, and the index of the last
+/// transaction that wrote it.
 #[derive(Default)]
 struct LatestAccess {
     last_accessor: Vec<Option<usize>>,
@@ -194,6 +199,7 @@ impl LatestAccess {
             let previous_accessor = self.last_accessor[micro_op.key as usize].replace(txn);
             micro_op.is_external = micro_op.is_read && previous_accessor != Some(txn);
         }
+        // Visit the writes in reverse, so that the last write to each key comes first.
         for micro_op in micro_ops
             .iter_mut()
             .rev()

@@ -2,9 +2,9 @@
 
 use crate::edn::Value;
 
-/// Formats one step (micro-operation) as text such as `read key 3: 5 6`. The step is a read or
-/// write of a transaction, or a send or poll of a Kafka-style log. If a read returned a list, only
-/// the last `elements_max` elements are shown.
+/// Formats one step of a transaction as text, such as `read key 3: 5 6`. A *step* is a
+/// micro-operation: a read, write or append, or a send or poll on a Kafka-style log. If a read
+/// returned a list, only the last `elements_max` elements are shown.
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     let Some([name, key, value]) = step.as_seq() else {
         return match step.as_seq() {
@@ -43,7 +43,7 @@ pub(crate) fn format_transaction(transaction: &Value) -> String {
     steps.join(", ")
 }
 
-/// Formats a list like `1 2 3`.
+/// Formats a list with spaces between its elements, as in `1 2 3`.
 pub(crate) fn format_list(list: &Value) -> String {
     match list.as_seq() {
         Some([]) => "empty".to_owned(),

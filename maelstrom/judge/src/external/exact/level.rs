@@ -1,51 +1,51 @@
-//! Defines each consistency model by two things: a rule for the writes that a read must see, and a
-//! constraint on the commit order.
+//! Defines the consistency models for transactions. Each model has two parts: a rule that says which writes a read must
+//! see, and a constraint on the commit order.
 
 use crate::check::txn::anomaly::Order::{self, Data, Process, Realtime};
 use crate::check::txn::model;
 
-/// Defines which transactions a read must see. A read sees a transaction if it returns that
-/// transaction's write to the key, or a write that is later in the commit order. Every rule except
-/// `Uncommitted` also requires a read to return a committed write that was its transaction's last
-/// write to the key.
+/// Defines which transactions a read must see. A read of a key *sees* a transaction T if the read returns T's write to
+/// that key, or a write that comes later in the commit order.
 ///
-/// Each variant lists the transactions that must be visible to the reading transaction (the
-/// *reader*). "Earlier" refers to the commit order, and a *session* is the sequence of transactions
-/// of one process.
+/// Every rule except `Uncommitted` also restricts the write that a read returns. The writer must have committed, and
+/// must not have overwritten that write itself.
+///
+/// Each variant lists the transactions that a read must see. The *reader* is the transaction that contains the read.
+/// The reader *reads from* T if one of its reads returns a write by T. "Earlier" refers to the commit order. A
+/// *session* is the sequence of transactions that one process executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rule {
-    /// No transaction has to be visible, and a read may return uncommitted data.
+    /// No transactions. A read may also return uncommitted data.
     Uncommitted,
-    /// No transaction has to be visible, but a read must return committed data.
+    /// No transactions, but a read must return committed data.
     Committed,
-    /// All earlier writers of the key, if the reader later writes that key.
+    /// If the reader goes on to write the key that it read, all earlier transactions that wrote this key.
     CursorStability,
     /// The transactions that the reader has read from so far.
     MonotonicAtomicView,
-    /// The transactions that the reader's earlier micro-operations depend on, through any chain of
-    /// reads and overwrites.
+    /// The transactions that the reader depends on so far. A dependency is any chain of reads and overwrites that
+    /// starts at one of the reader's previous reads or writes.
     MonotonicView,
-    /// The transactions that the reader has read from so far, and all transactions that committed
-    /// before one of them.
+    /// Every transaction T that the reader has read from so far, and all transactions that committed before T.
     MonotonicSnapshot,
     /// Every transaction that the reader reads from.
     ReadAtomic,
-    /// Every transaction that the reader reads from, and all earlier writers of the keys that the
-    /// reader writes.
+    /// Every transaction that the reader reads from. Also every earlier transaction that wrote one of the same keys as
+    /// the reader.
     UpdateAtomic,
-    /// The transactions that the reader depends on through any chain of reads. If the model has
-    /// sessions, the chain may also follow session order.
+    /// The transactions that the reader depends on through any chain of reads. If the model respects session order, the
+    /// chain may also step from a transaction to its predecessor in the same session.
     Causal,
     /// The transactions that the reader depends on through any chain of reads and overwrites.
     ParallelSnapshot,
-    /// The transactions that the reader reads from, and all transactions that committed before one
-    /// of them.
+    /// Every transaction T that the reader reads from, and all transactions that committed before T.
     Prefix,
-    /// The transactions that the reader reads from, overwrites, or follows in session order or real
-    /// time, and all transactions that committed before one of them.
+    /// Every transaction T that the reader reads from or overwrites, and all transactions that committed before T. If
+    /// the model respects session order or real time, T may also be any transaction that precedes the reader in that
+    /// order.
     Snapshot,
-    /// All earlier transactions, if the reader also writes. For a read-only reader, the writing
-    /// transactions that it depends on through any chain of dependencies.
+    /// All earlier transactions, if the reader also writes. A read-only reader must see only the writers that it
+    /// depends on, through any chain of dependencies.
     UpdateSerial,
     /// All earlier transactions.
     Serial,
@@ -53,10 +53,10 @@ pub(super) enum Rule {
     ReadYourWrites,
     /// Every transaction that the reader's session has already read from.
     MonotonicReads,
-    /// The session predecessors of every transaction that the reader reads from.
+    /// If the reader reads from T, the transactions that precede T in T's session.
     MonotonicWrites,
-    /// For each write that the reader observes, the transactions that the writer's session had read
-    /// from before that write. The rule then applies to those transactions in turn.
+    /// If the reader reads a write by T, the transactions that T's session had read from before that write. The rule is
+    /// transitive: it also applies to the writes that T's session read.
     WritesFollowReads,
     /// The union of `ReadYourWrites`, `MonotonicReads` and `MonotonicWrites`.
     Pram,
@@ -73,17 +73,17 @@ impl Rule {
     }
 }
 
-/// A consistency model.
+/// A consistency model, also known as an isolation level.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::external) struct Level {
     /// The model's name, as printed in explanations.
     pub name: &'static str,
-    /// The strongest model that this model implies and that Elle's cycle detection can check. Any
-    /// anomaly that Elle finds under the implied model also violates this model.
+    /// The model to use for Elle's cycle detection, which supports only some models. It is the strongest supported
+    /// model that `self` implies, so any anomaly that Elle finds is also a violation of `self`.
     pub implied_elle_model: &'static str,
     pub(super) rule: Rule,
-    /// The constraint on the commit order: none beyond data dependencies (`Data`), session order
-    /// (`Process`), or real time (`Realtime`).
+    /// The order that the commit order must respect. `Data` stands for data dependencies alone, `Process` adds session
+    /// order, and `Realtime` adds real-time order.
     pub(super) order: Order,
 }
 
@@ -126,7 +126,8 @@ impl Level {
             "strong-session-snapshot-isolation" => (Rule::Snapshot, Process),
             "strong-snapshot-isolation" => (Rule::Snapshot, Realtime),
             "update-serializable" => (Rule::UpdateSerial, Data),
-            // Repeatable read differs from serializability only in predicate reads, which these histories lack.
+            // Repeatable read and serializability differ only for predicate reads, and the histories that Eddy checks
+            // contain no predicate reads.
             "repeatable-read" | "serializable" | "view-serializable" | "1SR" => {
                 (Rule::Serial, Data)
             }
@@ -149,9 +150,9 @@ impl Level {
         })
     }
 
-    /// Returns a stronger model that is cheaper to check, because its real-time constraint fixes
-    /// most of the commit order. Returns `None` if `self` already respects real time, or can be
-    /// checked without backtracking.
+    /// Returns a model that is stronger than `self` but cheaper to check. The stronger model is cheaper because it
+    /// respects real time, which determines most of the commit order. Returns `None` if `self` already respects real
+    /// time, or if `self` can be checked without backtracking.
     pub fn cheaper_stronger_level(self) -> Option<Level> {
         use Rule::*;
         Level::from_name(match self.rule {
@@ -168,7 +169,8 @@ impl Level {
         self.order == Realtime
     }
 
-    /// Returns whether the commit order must respect session order, and need not respect real time.
+    /// Returns whether session order is the strongest order that the commit order must respect. The result is `false`
+    /// for a model that respects real time.
     pub fn respects_session_order(self) -> bool {
         self.order == Process
     }
@@ -178,8 +180,8 @@ impl Level {
         self.rule == Rule::Serial
     }
 
-    /// Returns whether the model is equivalent to linearizability when every transaction is a
-    /// single operation.
+    /// Returns whether the model is strict serializability. That model is equivalent to linearizability if every
+    /// transaction is a single operation.
     pub fn is_linearizable(self) -> bool {
         (self.rule, self.order) == (Rule::Serial, Realtime)
     }

@@ -1,8 +1,9 @@
-//! Matches list reads with the appends that they observed. The elements of each list have a single
-//! order, and every read must return a prefix of that order.
+//! For each read of a list, finds the appends that the read observed. All reads of a list must
+//! agree on the order of its elements, so every read must be a prefix of the longest read.
 //!
-//! A `Node` is the index of a transaction. Each transaction that appends to a list creates one
-//! *version* of it. An element is *dirty* if a failed transaction appended it.
+//! Transactions are identified by their `Node`, an index into the dependency graph. Each
+//! transaction that appends to a list creates one *version* of that list. An element is *dirty* if
+//! a failed transaction appended it.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -13,13 +14,13 @@ use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::{Key, MicroOp};
 use crate::edn::Value;
 
-/// The longest read of a list.
+/// Of all reads of one list, the read that returned the most elements.
 #[derive(Clone, Default)]
 struct LongestRead<'h> {
     reader: Node,
     elements: Cow<'h, [Value]>,
-    /// For each element, the append that wrote it, and the number of versions up to and including
-    /// that append.
+    /// One pair per element: the append that wrote the element, and the number of the version that
+    /// this append belongs to. Versions are numbered from 1.
     appends: Vec<(Write, u32)>,
 }
 
@@ -82,8 +83,8 @@ pub(super) fn resolve_reads(
         observations.versions[key as usize] = versions;
     }
 
-    // For each key, the last transaction that appended to it, and that transaction's number of
-    // appends so far.
+    // For each key: the latest transaction that appended to the key, and how many elements that
+    // transaction has appended to it so far.
     let mut own_appends: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
     let mut reads = Vec::new();
     for (node, txn) in txns.all.iter().enumerate() {
@@ -119,8 +120,8 @@ fn as_list(value: &Value) -> Option<&[Value]> {
 }
 
 impl<'h> ListReadResolver<'_, 'h> {
-    /// Returns the elements of a read, without the initial elements and without dirty elements, if
-    /// the consistency model allows those.
+    /// Returns the elements that `read` observed, without the list's initial elements. If the
+    /// consistency model allows dirty reads, dirty elements are left out too.
     fn checked_elements(
         &self,
         reader: Node,
@@ -151,7 +152,8 @@ impl<'h> ListReadResolver<'_, 'h> {
         Ok(committed_elements.into())
     }
 
-    /// Finds the append of each element, and returns the transactions in the order of their appends.
+    /// Fills in `longest.appends` by finding the append that wrote each element. Returns the
+    /// appending transactions in list order.
     fn resolve_appends(
         &self,
         key: Key,
@@ -163,13 +165,16 @@ impl<'h> ListReadResolver<'_, 'h> {
             let Some(append) = writes.get(key, element) else {
                 return Err(writes.unwritten_value_anomaly(reader, key, element));
             };
-            // For a failed append, `require_installed` returns an aborted read (G1a).
+            // Reading a failed append is an aborted read (G1a). `require_installed` returns that
+            // anomaly as an error.
             if writes.has_failed(append) {
                 writes.require_installed(reader, key, append)?;
             }
             if !seen.insert((append.txn, append.ordinal)) {
                 return Err(self.duplicate_anomaly(reader, key, element));
             }
+            // A transaction's appends must be adjacent and in order. `ordinal` numbers them from 0,
+            // and `is_final` marks the transaction's last append to this key.
             let is_next = match longest.appends.last() {
                 Some((last, _)) if !last.is_final => {
                     (append.txn, append.ordinal) == (last.txn, last.ordinal + 1)
@@ -188,9 +193,11 @@ impl<'h> ListReadResolver<'_, 'h> {
         Ok(versions)
     }
 
-    /// Returns the last of `read_appends` that a transaction other than `reader` made, with its
-    /// version count. `own_append_count` is the number of elements that the reader itself has
-    /// appended so far. Returns an anomaly if the read does not end with those elements.
+    /// Finds the last *foreign* append in `read_appends`, that is, the last one that `reader` did
+    /// not make. Returns it with its version number, or `None` if there is no foreign append.
+    ///
+    /// `own_append_count` is the number of elements that `reader` appended before this read. If the
+    /// read does not end with those elements, returns an anomaly.
     fn last_foreign_append(
         &self,
         reader: Node,
@@ -208,6 +215,8 @@ impl<'h> ListReadResolver<'_, 'h> {
             .last()
             .copied();
         if let Some((append, _)) = last_foreign_append {
+            // The append must be its transaction's last one to this key, and that transaction must
+            // not have failed.
             self.writes.require_installed(reader, key, append)?;
         }
         Ok(last_foreign_append)

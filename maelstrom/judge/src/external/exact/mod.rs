@@ -1,22 +1,24 @@
 //! Decides whether transactions satisfy the definition of a consistency model.
 //!
 //! Elle's method (module `check::txn`) infers dependencies between transactions and looks for
-//! cycles. A history without such a cycle can still violate the model, because no read may reveal
-//! the order of blind writes (writes that do not follow a read of their key). This module looks for
-//! a witness instead: a commit order in which every read is allowed.
+//! cycles. That method can miss violations. For example, it does not know the order of two blind
+//! writes (writes that do not follow a read of their key) if no read reveals that order. This
+//! module instead searches for a commit order in which the model allows every read.
 //!
-//! - Module `level` maps each model to a rule for the writes that a read must see.
+//! - Module `level` represents each model as a `Level`, which says which writes a read must see.
 //! - Module `observed` resolves each read to the transaction that wrote its value.
-//! - Module `rules` checks one transaction against its predecessors in the order. If a read misses
-//!   a write that it must see, the resulting violation lists pairs of transactions. At least one
-//!   pair must be swapped to repair it.
-//! - Module `precedence` maintains the order, chooses pairs to swap, and backtracks.
+//! - Module `rules` checks one transaction against its predecessors in the candidate order. It
+//!   reports a violation if a read misses a write that the read must see. The violation lists pairs
+//!   of transactions, and any valid order must swap at least one of these pairs.
+//! - Module `precedence` maintains the candidate order, chooses pairs to swap, and backtracks.
 //!
-//! For read committed, read atomic, causal consistency and the session guarantees, a violation has
-//! at most one pair. The search then never backtracks, and takes polynomial time. Checking the
-//! stronger models is NP-complete (Biswas and Enea, "On the Complexity of Checking Transactional
-//! Consistency", OOPSLA 2019). The search starts from the order of completions, which is close to
-//! the commit order of a real database.
+//! For read committed, read atomic, causal consistency and the session guarantees, a violation
+//! lists at most one pair. With no alternative to try, the search never backtracks, and takes
+//! polynomial time. Checking the stronger models is NP-complete (Biswas and Enea, "On the
+//! Complexity of Checking Transactional Consistency", OOPSLA 2019).
+//!
+//! The first candidate is the order in which the transactions completed. In a real database, that
+//! order is close to the commit order.
 
 mod level;
 mod lists;
@@ -41,7 +43,7 @@ use crate::history::History;
 
 pub(in crate::external) use self::level::Level;
 
-/// The maximum number of transactions, and of reads, that an explanation lists.
+/// An explanation lists at most this many transactions and at most this many reads.
 const MAX_LISTED_ITEMS: usize = 12;
 
 /// The result of a search.
@@ -51,21 +53,21 @@ pub(in crate::external) enum Decision {
     Holds,
     /// There is no such order.
     Violated(Finding),
-    /// The history cannot be checked, for this reason.
+    /// The history cannot be checked. The field gives the reason.
     Unknown(String),
-    /// The search exhausted its work budget; see `Search::run`.
+    /// The search exhausted its step budget; see `Search::run`.
     OutOfSteps,
 }
 
-/// A search for a commit order, which can be resumed after its step budget runs out.
+/// A search for a commit order. If the search exhausts its step budget, it can be resumed.
 pub(in crate::external) struct Search<'h> {
     txns: Transactions<'h>,
     level: Level,
     observations: Observations,
-    /// The candidate commit order, and the constraints on it. A `Node` is a transaction, or an
-    /// auxiliary node for a point in real time.
+    /// The candidate commit order, and a graph of the constraints on that order. Most nodes of the
+    /// graph are transactions. The remaining nodes represent points in real time.
     precedence: Precedence,
-    /// The part of the candidate order that has been checked and has no violation.
+    /// The prefix of the candidate order that has already been checked and has no violation.
     prefix: Prefix,
     /// Every violation so far. `precedence` refers to violations by their index in this list.
     violations: Vec<Violation>,
@@ -76,7 +78,7 @@ impl<'h> Search<'h> {
     ///
     /// # Errors
     ///
-    /// Returns `Err` with the final decision if no search is needed.
+    /// Returns `Err` if the decision is already known without a search. The error is that decision.
     pub fn new(
         history: &'h History,
         data_type: DataType,
@@ -109,13 +111,13 @@ impl<'h> Search<'h> {
         })
     }
 
-    /// Returns whether each value is written to a key at most once, as Elle's method assumes.
+    /// Returns whether the writes to each key have distinct values, as Elle's method assumes.
     pub fn has_unique_writes(&self) -> bool {
         self.observations.has_unique_writes
     }
 
-    /// Continues the search until it has taken a total of `step_budget` steps. A step is a unit of
-    /// work: it visits one ordering constraint or one read.
+    /// Continues the search until it has taken a total of `step_budget` steps. Visiting one
+    /// ordering constraint or one read counts as a step.
     pub fn run(&mut self, step_budget: usize) -> Decision {
         while let Some(node) = self.precedence.node_at(self.prefix.len()) {
             if self.precedence.steps + self.prefix.steps > step_budget {
@@ -141,9 +143,9 @@ impl<'h> Search<'h> {
         self.unknown_if_ambiguous(Decision::Holds)
     }
 
-    /// Returns `decision`, or `Unknown` if some reads are ambiguous because several writes have
-    /// their value. The search skips such reads, so it can prove a violation, but cannot prove that
-    /// the model holds.
+    /// Returns `Unknown` if the history has an ambiguous read, and `decision` otherwise. A read is
+    /// ambiguous if several writes wrote the value that it returned. The search skips such reads,
+    /// so it can still prove a violation, but it cannot prove that the model holds.
     fn unknown_if_ambiguous(&self, decision: Decision) -> Decision {
         let ambiguity = self.observations.ambiguity.clone();
         ambiguity.map_or(decision, Decision::Unknown)
@@ -184,9 +186,10 @@ impl<'h> Search<'h> {
     }
 }
 
-/// Builds the finding for transactions that have no valid order. `reads` describes some of their
-/// reads, of which every order contradicts at least one. It is empty if the transactions form a
-/// cycle without any search.
+/// Builds the finding (the reported anomaly) for a set of transactions that has no valid order.
+/// `reads` describes some reads by these transactions. Every order contradicts at least one of
+/// those reads. `reads` is empty if no search was needed, because the initial constraints already
+/// form a cycle.
 fn no_order_finding(
     txns: &Transactions<'_>,
     level: Level,

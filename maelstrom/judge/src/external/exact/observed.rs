@@ -1,6 +1,8 @@
-//! Extracts the facts about a history that are known before the search for a commit order begins:
-//! the committed transactions, and the write that each read observed. A `Node` is the index of a
-//! transaction, or of an auxiliary node (see `Observations`).
+//! Extracts the facts that the search for a commit order starts from: which transactions committed,
+//! and which write each read observed.
+//!
+//! The search orders the nodes of a graph. A `Node` is the index of a transaction or of an
+//! auxiliary node (see `Observations`).
 
 use std::collections::BTreeMap;
 
@@ -23,17 +25,19 @@ pub(super) struct Read {
     pub key: Key,
     /// The position of the read among the micro-operations of its transaction.
     pub mop_index: u32,
-    /// The writer; `None` for the initial state.
+    /// The transaction whose write was read, or `None` if the read saw the initial state.
     pub source: Option<Node>,
-    /// For a list, the number of distinct writers in the result. Always 0 for a register.
+    /// For a read of a list, the number of distinct transactions that appended the returned
+    /// elements. Always 0 for a register.
     pub version_count: u32,
 }
 
-/// A summary of all writes of one transaction to one key.
+/// A summary of one transaction's writes to one key.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Update {
     pub key: Key,
-    /// The positions of the first and the last write among the transaction's micro-operations.
+    /// The positions of the first and last of these writes among the transaction's
+    /// micro-operations.
     pub first_mop_index: u32,
     pub last_mop_index: u32,
 }
@@ -42,12 +46,12 @@ pub(super) struct Update {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Write {
     pub txn: Node,
-    /// The number of times that the transaction has already written the key.
+    /// The number of earlier writes to the same key by the same transaction.
     pub ordinal: u32,
     /// Whether this is the transaction's last write to the key.
     pub is_final: bool,
-    /// Whether another write gave the key the same value, so that a read of this value is
-    /// ambiguous.
+    /// Whether the same value was also written to the key by another write. A read of this value is
+    /// then ambiguous.
     pub is_repeated: bool,
 }
 
@@ -57,7 +61,7 @@ pub(super) enum PrecheckError {
     Anomaly(Finding),
 }
 
-/// A list of items for each transaction, in one allocation.
+/// One list of items per transaction. All lists share a single allocation.
 pub(super) struct PerTransaction<T> {
     items: Vec<T>,
     end_offsets: Vec<u32>,
@@ -71,13 +75,13 @@ impl<T> PerTransaction<T> {
         }
     }
 
-    /// Appends the list of the next transaction.
+    /// Adds the list for the next transaction.
     pub fn push(&mut self, items: impl IntoIterator<Item = T>) {
         self.items.extend(items);
         self.end_offsets.push(self.items.len() as u32);
     }
 
-    /// Returns the list of a node, which is empty if the node is not a transaction.
+    /// Returns the items of `node`, or an empty slice if the node is not a transaction.
     pub fn get(&self, node: Node) -> &[T] {
         match self.end_offsets.get(node..node + 2) {
             Some(&[start, end]) => &self.items[start as usize..end as usize],
@@ -88,31 +92,32 @@ impl<T> PerTransaction<T> {
 
 /// The reads and writes of a history's committed transactions.
 ///
-/// The search orders one node for each transaction, and one node for each *moment* of [`RealTime`].
-/// A moment is an auxiliary node that marks the completion of one transaction, and is used to
-/// express real-time order. The moments are numbered after the transactions.
+/// The graph has one node for each transaction, and one node for each *moment* of [`RealTime`]. A
+/// moment is an auxiliary node that marks the completion of one transaction. Edges to and from
+/// moments express real-time order. The moments are numbered after the transactions.
 pub(super) struct Observations {
     pub data_type: DataType,
-    /// Whether each transaction committed. An indeterminate transaction counts as committed if any
-    /// read shows its writes.
+    /// Whether each transaction committed. An indeterminate transaction counts as committed if some
+    /// read observed one of its writes.
     pub is_committed: Vec<bool>,
     pub reads: PerTransaction<Read>,
     /// The updates of each transaction, sorted by key.
     updates: PerTransaction<Update>,
-    /// For each key of a list-append history, the transactions that appended the elements that some
-    /// read returned, in list order. The lists are empty for registers.
+    /// For each key, the transactions that appended to the key's list, in list order. Only appends
+    /// that some read observed are included. For registers, these vectors are empty.
     pub versions: Vec<Vec<Node>>,
-    /// For each transaction, its predecessor in the same session. Empty if the model has no
-    /// sessions.
+    /// For each transaction, the previous transaction in the same session (client process). Empty
+    /// if the consistency model ignores sessions.
     session_predecessors: Vec<Option<Node>>,
     pub real_time: RealTime,
-    /// An explanation for the user, if some reads were skipped because their value had several
-    /// possible writers.
+    /// A message for the user, which is set if any read was skipped as ambiguous. A read is
+    /// ambiguous if its value has several possible writers.
     pub ambiguity: Option<String>,
+    /// Whether each value is written to a key at most once.
     pub has_unique_writes: bool,
 }
 
-/// The writes of a history by key and value.
+/// The writes of a history, indexed by key and value.
 pub(super) struct Writes<'a, 'h> {
     pub txns: &'a Transactions<'h>,
     by_value: HashMap<(Key, &'h Value), Write>,
@@ -162,7 +167,7 @@ impl Observations {
         self.is_committed.len() + self.real_time.moment_count()
     }
 
-    /// Returns the updates of a node, or an empty slice if the transaction did not commit.
+    /// Returns the updates of `node`, or an empty slice if the node is not a committed transaction.
     pub fn updates(&self, node: Node) -> &[Update] {
         match self.is_committed.get(node) {
             Some(true) => self.updates.get(node),
@@ -180,17 +185,19 @@ impl Observations {
         *self.session_predecessors.get(node)?
     }
 
-    /// Returns the node of the last moment before a transaction began.
+    /// Returns the last moment before the transaction `node` began, or `None` if there is no such
+    /// moment.
     pub fn moment_before(&self, node: Node) -> Option<Node> {
         Some(self.is_committed.len() + self.real_time.moment_before(node)?)
     }
 
-    /// Returns the pairs of nodes whose order is the same in every valid commit order.
+    /// Returns the edges that every valid commit order must respect. An edge `(a, b)` means that
+    /// `a` precedes `b`.
     pub fn fixed_edges(&self, level: Level) -> Vec<(Node, Node)> {
         let txn_count = self.is_committed.len();
         let mut edges = Vec::new();
-        // The appends that some read returned have a known order. All other appends come after
-        // them.
+        // The reads of a list reveal the order of the appends that they observed. Every unobserved
+        // append comes after the observed appends.
         let mut observed_appends = HashSet::default();
         for (key, versions) in (0..).zip(&self.versions) {
             edges.extend(versions.windows(2).map(|pair| (pair[0], pair[1])));
@@ -203,8 +210,8 @@ impl Observations {
             add_predecessor(self.moment_before(node));
             add_predecessor(self.session_predecessor(node));
             for read in self.reads.get(node) {
-                // A writer precedes its reader. Under read uncommitted, that is required only if
-                // the reader also writes the key.
+                // A writer must precede its reader. At the read-uncommitted level, this rule
+                // applies only if the reader also writes the key.
                 let is_overwritten = || self.find_update(node, read.key).is_some();
                 add_predecessor(
                     read.source
@@ -219,6 +226,8 @@ impl Observations {
             }
         }
         for moment in 0..self.real_time.moment_count() {
+            // A moment follows the transaction that completed at that moment. It also follows the
+            // previous moment.
             edges.push((self.real_time.ended_at(moment), txn_count + moment));
             edges.extend((moment > 0).then(|| (txn_count + moment - 1, txn_count + moment)));
         }
@@ -250,6 +259,7 @@ impl Observations {
                 let write = Write {
                     txn: node,
                     ordinal,
+                    // A write is external if it is the transaction's last write to its key.
                     is_final: mop.is_external,
                     is_repeated: false,
                 };
@@ -257,8 +267,9 @@ impl Observations {
                 let Some(earlier_write) = by_value.insert((key, mop.value), write) else {
                     continue;
                 };
-                // A client may retry a failed write with the same value. That makes a read
-                // ambiguous only if the model allows dirty reads, which can see the failed write.
+                // A client may retry a failed write with the same value. The retry makes a read
+                // ambiguous only if the consistency model allows dirty reads, because only a dirty
+                // read can see the failed write.
                 let is_visible =
                     |write: Write| rule == Rule::Uncommitted || !txns.all[write.txn].is_failed();
                 let is_repeated = is_visible(earlier_write) && is_visible(write);
@@ -287,7 +298,7 @@ impl Observations {
     ) -> Result<(), PrecheckError> {
         let txns = writes.txns;
         let allows_dirty_reads = rule == Rule::Uncommitted;
-        // For each key, the last transaction that wrote it, and the value.
+        // For each key, the last transaction that wrote the key, and the value that it wrote.
         let mut own_write: Vec<Option<(Node, &Value)>> = vec![None; txns.keys.len()];
         let mut reads = Vec::new();
         for (node, txn) in txns.all.iter().enumerate() {
@@ -320,6 +331,8 @@ impl Observations {
                     Some(write) => {
                         self.is_committed[write.txn] = !writes.has_failed(write);
                         match writes.require_installed(node, mop.key, write) {
+                            // A read is external if it is the transaction's first access to its
+                            // key.
                             Ok(()) if allows_dirty_reads && !mop.is_external => continue,
                             Ok(()) => Some(write.txn),
                             Err(_) if allows_dirty_reads => continue,
@@ -340,6 +353,7 @@ impl Observations {
     }
 
     fn require_repeatable_reads(&self, txns: &Transactions<'_>) -> Result<(), PrecheckError> {
+        // For each key, the transaction that last read the key, and the source of that read.
         let mut latest_read: Vec<Option<(Node, Option<Node>)>> = vec![None; txns.keys.len()];
         for node in 0..txns.all.len() {
             for read in self.reads.get(node) {
@@ -356,9 +370,10 @@ impl Observations {
     }
 }
 
-/// Returns the session predecessor of each transaction. An indeterminate transaction can commit at
-/// any later time, so it has a predecessor but is not the predecessor of any transaction. The same
-/// goes for a failed transaction, which never commits.
+/// Returns the session predecessor of each transaction.
+///
+/// Any transaction can have a predecessor, but only a successful transaction can be one. An
+/// indeterminate transaction may commit at any later time, and a failed transaction never commits.
 fn session_predecessors(txns: &Transactions<'_>) -> Vec<Option<Node>> {
     let mut latest_txn_by_process = BTreeMap::new();
     let mut predecessors = Vec::with_capacity(txns.all.len());
@@ -386,9 +401,9 @@ impl<'h> Writes<'_, 'h> {
         self.txns.all[write.txn].is_failed()
     }
 
-    /// Checks that `write`, which `reader` observed, was *installed*: it must be another
-    /// transaction's last write to the key, and that transaction must not have failed. Returns an
-    /// anomaly otherwise.
+    /// Checks that `reader` was allowed to observe `write`, and returns an anomaly if not. The
+    /// write must be *installed*: it is the writer's last write to the key, and the writer did not
+    /// fail. In addition, the writer must not be `reader` itself.
     pub fn require_installed(
         &self,
         reader: Node,
@@ -429,7 +444,8 @@ impl<'h> Writes<'_, 'h> {
     }
 }
 
-/// Describes an anomaly in a single read. `detail` continues the sentence "operation 3 read key x".
+/// Creates the error for an anomaly in a single read. The error's text starts with a phrase such as
+/// "operation 3 read key x", followed by `detail`.
 fn read_anomaly(
     txns: &Transactions<'_>,
     name: &str,

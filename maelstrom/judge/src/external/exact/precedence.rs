@@ -1,19 +1,24 @@
-//! Maintains a candidate commit order: a total order of nodes (transactions) that respects a
-//! growing set of precedence constraints.
+//! Searches for a commit order: a total order of nodes (transactions) that respects a growing set
+//! of precedence constraints.
 //!
-//! Each constraint is an edge of an acyclic graph. An edge is fixed from the start, chosen by the
-//! search, or implied by other edges. When the order violates the consistency model, the caller
-//! lists pairs of nodes, of which one must be swapped. Swapping a pair adds an edge. That edge is a
-//! *choice* if other pairs remain untried, and is implied otherwise. If no pair can be swapped, the
-//! search reverses the latest choice that led to the conflict. Unrelated choices are kept, so the
-//! costs of independent parts of a long history add up instead of multiplying (Ginsberg, "Dynamic
-//! Backtracking", 1993).
+//! Each constraint is an edge of an acyclic graph. Some edges are *fixed* from the start, and the
+//! search adds the others.
+//!
+//! The caller checks the current order against a consistency model. For each violation, the caller
+//! supplies several pairs of nodes. At least one of these pairs must be swapped to repair the
+//! violation. The search swaps a pair by adding an edge. The new edge is a *choice* if there are
+//! still untried pairs. If all other pairs have proved impossible to swap, the new edge is
+//! *implied*.
+//!
+//! If no pair can be swapped, the search reverses the latest choice that led to this conflict.
+//! Unrelated choices are kept. As a result, the costs of searching independent parts of a history
+//! add up instead of multiplying (Ginsberg, "Dynamic Backtracking", 1993).
 
 use std::collections::BTreeSet;
 
 use crate::check::txn::graph::Node;
 
-/// An index into the edges. Later edges have higher indices.
+/// An index into `Precedence::edges`. Edges that were added later have higher indices.
 type EdgeId = u32;
 
 const NO_EDGE: EdgeId = EdgeId::MAX;
@@ -23,7 +28,7 @@ const NO_EDGE: EdgeId = EdgeId::MAX;
 struct Edge {
     first: u32,
     second: u32,
-    /// The next edge with the same `second`.
+    /// The next edge in the linked list of the edges that lead to `second`.
     next: EdgeId,
 }
 
@@ -34,20 +39,20 @@ struct Proof {
     choices: BTreeSet<EdgeId>,
     /// The edges from which the conclusion follows directly.
     edges: Vec<EdgeId>,
-    /// The violations from which the conclusion follows directly, as indices into the caller's
-    /// list.
+    /// The violations from which the conclusion follows directly. The caller keeps a list of all
+    /// violations, and these are indices into that list.
     violation_indices: Vec<usize>,
 }
 
 /// An edge that the search added.
 struct AddedEdge {
     proof: Proof,
-    /// For a chosen edge, the edges that depend on the choice, including the edge itself.
+    /// The edges that depend on this choice, including this edge itself. Empty for an implied edge.
     dependents: Vec<EdgeId>,
     is_retracted: bool,
 }
 
-/// The nodes and violations that together rule out every order.
+/// A proof that no valid order exists. It consists of the nodes and violations involved.
 pub(super) struct Refutation {
     pub nodes: Vec<Node>,
     pub violation_indices: BTreeSet<usize>,
@@ -65,16 +70,19 @@ pub(super) struct Precedence {
     /// remaining edges.
     fixed_edge_count: usize,
     added_edges: Vec<AddedEdge>,
-    /// The length of the order's prefix that is unchanged since the last call to `take_unchanged_prefix_len`.
+    /// The number of positions at the start of `order` that have not changed since the last call to
+    /// `take_unchanged_prefix_len`.
     unchanged_prefix_len: usize,
     /// During a traversal, the edge by which each node was reached.
     reached_by: Vec<EdgeId>,
-    /// The work so far, in edges and positions visited.
+    /// The amount of work done so far, which the caller compares with a budget. Visiting an edge or
+    /// a position counts as one step.
     pub steps: usize,
 }
 
 impl Precedence {
-    /// Sorts the nodes topologically, keeping them in numerical order as far as the edges allow.
+    /// Creates the initial order by sorting the nodes topologically. The nodes stay in numerical
+    /// order as far as the edges allow.
     ///
     /// # Errors
     ///
@@ -96,8 +104,8 @@ impl Precedence {
         for &(first, second) in edges {
             precedence.link_edge(first, second);
         }
-        // The path of a depth-first search. Each node is paired with its next incoming edge to
-        // follow.
+        // The current path of a depth-first search. Each element holds a node and the incoming edge
+        // that the search will follow next from that node.
         let mut path: Vec<(Node, EdgeId)> = Vec::new();
         for root in 0..node_count {
             if precedence.positions[root] == UNSEEN {
@@ -129,13 +137,14 @@ impl Precedence {
         Some(*self.order.get(position)? as Node)
     }
 
-    /// Returns the length of the order's prefix that is unchanged since the last call.
+    /// Returns how many positions at the start of the order have not changed since the last call.
     pub fn take_unchanged_prefix_len(&mut self) -> usize {
         std::mem::replace(&mut self.unchanged_prefix_len, self.order.len())
     }
 
-    /// Swaps one of `pairs`, each of which is listed in its current order. If no pair can be
-    /// swapped, reverses an earlier choice.
+    /// Repairs a violation by swapping the two nodes of one pair in `pairs`. In each pair, the
+    /// first node must currently precede the second. If no pair can be swapped, reverses an earlier
+    /// choice.
     ///
     /// # Errors
     ///
@@ -145,8 +154,8 @@ impl Precedence {
         pairs: &[(Node, Node)],
         violation_index: usize,
     ) -> Result<(), Refutation> {
-        // The initial order is nearly right, so try the closest pair first: it is the most likely
-        // to be misordered.
+        // The initial order is nearly right, so nodes that are close together are the most likely
+        // to be in the wrong order. Try those pairs first.
         let mut pairs = pairs.to_vec();
         pairs.sort_by_key(|&(first, second)| self.positions[second] - self.positions[first]);
         let mut proof = Proof {
@@ -179,8 +188,9 @@ impl Precedence {
                     self.add_edge(second as Node, first as Node, proof);
                     return Ok(());
                 };
-                // If a later choice blocks the reversal, retract it. Otherwise neither direction is
-                // possible, and an earlier choice is wrong.
+                // `path` blocks the reversal. If the path depends on a later choice, retract that
+                // later choice. Otherwise, both orders of the two nodes are impossible, so an
+                // earlier choice must be wrong.
                 let latest_choice = self.choices_on_path(&path).max();
                 match latest_choice.filter(|latest_choice| *latest_choice > choice) {
                     Some(later_choice) => self.retract(later_choice),
@@ -191,8 +201,8 @@ impl Precedence {
         Err(self.build_refutation(proof))
     }
 
-    /// Moves `node`, together with the nodes that must precede it, to just before `other`. Does
-    /// nothing if `node` already precedes `other`.
+    /// Moves `node` to just before `other`. Any nodes in between that must precede `node` move with
+    /// it. Does nothing if `node` already precedes `other`.
     ///
     /// # Errors
     ///
@@ -241,6 +251,7 @@ impl Precedence {
         if path.is_empty() { Ok(()) } else { Err(path) }
     }
 
+    /// Inserts an edge into the graph, without a proof.
     fn link_edge(&mut self, first: Node, second: Node) -> EdgeId {
         let id = self.edges.len() as EdgeId;
         self.edges.push(Edge {
@@ -251,9 +262,10 @@ impl Precedence {
         id
     }
 
+    /// Inserts a chosen or implied edge into the graph, and stores its proof.
     fn add_edge(&mut self, first: Node, second: Node, proof: Proof) {
-        /// Proofs are kept until the search ends. Their size is charged as steps, so that the step
-        /// budget also limits memory use.
+        /// Each proof stays in memory until the search ends. Adding an edge therefore costs extra
+        /// steps, so that the caller's budget of steps also limits memory use.
         const STEPS_PER_EDGE: usize = 100;
         self.steps += STEPS_PER_EDGE + 4 * (proof.choices.len() + proof.edges.len());
         let id = self.link_edge(first, second);

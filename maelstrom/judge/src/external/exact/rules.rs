@@ -1,9 +1,12 @@
-//! Checks the reads of a transaction against the transactions that precede it in a candidate commit
-//! order.
+//! Checks whether a transaction's reads are allowed at its position in a candidate commit order.
 //!
-//! A `Node` is a transaction, or a *moment*: an auxiliary node that marks a completion in real
-//! time. A `Rule` specifies which writes a read must see. A read is *stale* if its key has a later
-//! write that precedes the reader in the order. Not every rule forbids a stale read.
+//! The order is a sequence of `Node`s. A node is either a transaction or a *moment*, which marks
+//! the point in real time at which some transaction completed.
+//!
+//! The *reader* is the transaction that is being checked. One of its reads is *stale* if it missed
+//! a write: an earlier transaction in the order had already overwritten the value that the read
+//! returned. A `Rule` specifies which writes a read must see, and so determines which stale reads
+//! are forbidden.
 
 use foldhash::HashSet;
 
@@ -13,7 +16,7 @@ use crate::check::txn::DataType;
 use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::Key;
 
-/// A read that failed to observe a required write.
+/// A stale read that the rule forbids.
 pub(super) struct Violation {
     pub reader: Node,
     pub read: Read,
@@ -21,8 +24,8 @@ pub(super) struct Violation {
     pub missed: Node,
     /// The transactions through which the reader depends on `missed`.
     pub intermediates: Vec<Node>,
-    /// Pairs of transactions in their current order. At least one pair must be swapped to repair
-    /// the violation.
+    /// Pairs `(earlier, later)` of transactions whose order causes the violation. To avoid the
+    /// violation, a candidate order must reverse at least one of these pairs.
     pub pairs: Vec<(Node, Node)>,
 }
 
@@ -44,11 +47,11 @@ enum Dependency {
 enum ChainState {
     /// At the reader.
     Start,
-    /// At a transaction that the reader need not see, but through which the chain may continue.
+    /// At a transaction that the reader does not have to see. The chain may continue from here.
     Intermediate,
     /// At an earlier transaction of the reader's session. The reader must see that transaction.
     OwnSession,
-    /// At another transaction that the reader must see.
+    /// At any other transaction that the reader must see.
     Visible,
 }
 
@@ -79,28 +82,30 @@ fn next_chain_state(rule: Rule, chain: ChainState, dependency: Dependency) -> Op
 struct Link {
     node: Node,
     chain: ChainState,
-    /// The index of the previous link.
+    /// The index of the link from which the traversal reached this link.
     previous_link: usize,
-    /// The two transactions whose order creates the dependency that led to this link, or `None` if
-    /// that order is fixed.
+    /// This link was reached through a dependency. If that dependency results from the order of two
+    /// transactions in the prefix, this field holds the two transactions. It is `None` if the
+    /// dependency exists in every candidate order.
     pair: Option<(Node, Node)>,
 }
 
-/// A prefix of a candidate order in which every read is allowed.
+/// The part of a candidate order that has been checked so far. It contains no violations.
 pub(super) struct Prefix {
     nodes: Vec<Node>,
-    /// The position of each node of the prefix.
+    /// For each node in the prefix, its index in `nodes`.
     positions: Vec<u32>,
-    /// The writers of each key, in order.
+    /// For each key, the transactions that wrote it, in commit order.
     writers: Vec<Vec<Node>>,
     /// For each key, the transactions that read it, in commit order. Read-only transactions are
     /// omitted. Each reader is paired with the writer of the value that it read, or `None` for the
     /// initial value.
     readers: Vec<Vec<(Node, Option<Node>)>>,
-    /// For each moment, the transaction that comes last in the order among those that had completed
-    /// by then.
+    /// One transaction per moment. Of all transactions that had completed by that moment, it is the
+    /// one that comes last in the commit order.
     last_txn_at_moment: Vec<Node>,
-    /// The work so far, in reads and dependencies visited.
+    /// A measure of the work done so far. It grows with each read and each dependency that is
+    /// visited.
     pub steps: usize,
 }
 
@@ -136,6 +141,8 @@ impl Prefix {
         {
             self.readers[read.key as usize].push((node, read.source));
         }
+        // Moments are numbered after the transactions, and `is_committed` has one entry per
+        // transaction.
         if let Some(moment) = node.checked_sub(observations.is_committed.len()) {
             let earlier = moment
                 .checked_sub(1)
@@ -194,8 +201,9 @@ impl Prefix {
             let Some(mut violation) = self.check_stale_read(stale_read, observations, rule) else {
                 continue;
             };
-            // The order of two appends to a list is fixed by the reads. Two writes to a register
-            // can still be swapped.
+            // For a register, swapping `source` and the missed writer would also avoid the
+            // violation. For a list, that is not possible, because the reads reveal the order of
+            // the appends.
             if let (Some(source), DataType::Register) = (read.source, observations.data_type) {
                 violation.pairs.push((source, violation.missed));
             }
@@ -204,8 +212,9 @@ impl Prefix {
         None
     }
 
-    /// Returns `stale_read`, with its pairs filled in, if `rule` forbids it. Returns `None` if the
-    /// read is allowed. Initially, `stale_read.missed` is the first writer that the read missed.
+    /// Decides whether `rule` forbids a stale read. If so, returns `stale_read` with its `pairs`
+    /// filled in. Otherwise returns `None`. The caller sets `stale_read.missed` to the first writer
+    /// that the read missed.
     fn check_stale_read(
         &mut self,
         mut stale_read: Violation,
@@ -229,7 +238,8 @@ impl Prefix {
     }
 
     /// Returns the violation if the reader's snapshot must include the missed write. A snapshot is
-    /// a prefix of the order, and must extend to every transaction that the rule makes visible.
+    /// a prefix of the order, and must be long enough to include every transaction that the reader
+    /// is required to see.
     fn check_snapshot(
         &mut self,
         mut stale_read: Violation,
@@ -339,9 +349,9 @@ impl Prefix {
         None
     }
 
-    /// Calls `visit` for each transaction on which `node` has this kind of dependency. `visit` also
-    /// receives the pair of transactions whose order creates the dependency, or `None` if that
-    /// order is fixed.
+    /// Calls `visit` for each transaction that `node` depends on through a dependency of the given
+    /// kind. `visit` also receives the two transactions whose order creates the dependency, or
+    /// `None` if the dependency exists in every candidate order.
     fn for_each_dependency(
         &self,
         node: Node,
@@ -358,7 +368,8 @@ impl Prefix {
             Dependency::Read => {
                 let reads = observations.reads.get(node).iter();
                 for read in reads.take_while(|read| read.mop_index < window.mop_limit) {
-                    // A list shows every transaction that appended to it, not just the last one.
+                    // A read of a list depends on every transaction that appended one of the
+                    // returned elements, not just on the last of these transactions.
                     let appenders =
                         &observations.versions[read.key as usize][..read.version_count as usize];
                     let sources = read
@@ -416,7 +427,7 @@ impl Prefix {
 struct DependencyWindow {
     /// The position of the first writer that the read missed. Earlier transactions are ignored.
     start: u32,
-    /// Only the dependencies that arise from this many leading micro-operations of a transaction
-    /// are followed.
+    /// The number of micro-operations (mops) to consider, counted from the start of the
+    /// transaction. Dependencies that arise from later micro-operations are ignored.
     mop_limit: u32,
 }

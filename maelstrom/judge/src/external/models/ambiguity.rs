@@ -1,10 +1,11 @@
-//! Withholds a verdict that depends on the meaning of an unrecognized field in the history file.
+//! Withholds the verdict if it depends on the meaning of an unrecognized field in the history file.
 //!
-//! Each such field raises a [question](super::questions): does the field have a certain meaning or
-//! not? A question is *open* if its answer could change the verdict. If a file has one open
-//! question, the history is checked under both answers, and the verdict is withheld if the two
-//! results contradict each other. A file with several open questions always gets an unknown
-//! verdict, so at most one additional check is needed.
+//! An unrecognized field may raise a yes-or-no [question](super::questions), such as "does this
+//! field hold each operation's key?" A question is *open* if its answer could change the verdict.
+//!
+//! If a file has one open question, the history is checked once for each answer. The verdict is
+//! withheld if the two results contradict each other. If a file has several open questions, the
+//! verdict is always withheld. Thus at most one additional check is needed.
 
 use super::check_result::{CheckResult, WithRemarks};
 use super::questions::{Impact, Question};
@@ -12,8 +13,8 @@ use super::{NamedModel, Options};
 use crate::check::{Analysis, Verdict};
 use crate::external::reader::{Transcript, option};
 
-/// Returns `analysis` if its verdict does not depend on `questions`. Otherwise returns an unknown
-/// verdict that lists the open questions.
+/// Returns `analysis` if its verdict does not depend on the answers to `questions`. Otherwise
+/// returns an unknown verdict, with a message that lists the open questions.
 pub(super) fn withhold_if_ambiguous(
     analysis: Box<dyn Analysis>,
     mut questions: Vec<Question>,
@@ -22,6 +23,9 @@ pub(super) fn withhold_if_ambiguous(
     options: &Options<'_>,
 ) -> Box<dyn Analysis> {
     let verdict = analysis.verdict();
+    // Keep the questions that matter for this verdict. `implies_invalid` means that a "yes" would
+    // certainly make the history invalid. `Impact::Any` means that a "yes" could change even a
+    // valid verdict.
     questions.retain(|question| match verdict {
         Verdict::Invalid => !question.implies_invalid,
         Verdict::Valid | Verdict::Unknown => question.impact == Impact::Any,
@@ -87,7 +91,7 @@ pub(super) fn withhold_if_ambiguous(
     ))
 }
 
-/// Returns the verdict under the assumption that the field has the meaning that `question` suggests.
+/// Returns the verdict that the history would get if the answer to `question` were "yes".
 fn alternative_verdict_for(
     question: &Question,
     model: &NamedModel,

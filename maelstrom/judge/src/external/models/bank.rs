@@ -12,8 +12,9 @@ use crate::edn::{Float, Value};
 /// The fixed-point scale of amounts. Amounts are stored as integer billionths, so that fractions add up exactly.
 const SCALE: i128 = 1_000_000_000;
 
-/// The usual field names for an account's ID and for its balance.
+/// Common names for the field that holds an account's ID, separated by spaces.
 const ID_FIELDS: &str = "id account name key";
+/// Common names for the field that holds an account's balance, separated by spaces.
 const BALANCE_FIELDS: &str = "balance amount value total";
 
 /// The balances that one read returned.
@@ -23,8 +24,8 @@ struct Balances<'h> {
     accounts: BTreeSet<Value>,
     /// The sum of the balances, in billionths.
     total: i128,
-    /// The maximum rounding error of the total, in billionths: one for each balance that is a
-    /// float.
+    /// The maximum rounding error of the total, in billionths. Each floating-point balance adds one
+    /// billionth.
     max_rounding_error: i128,
     /// The first account with a negative balance.
     overdrawn_account: Option<Value>,
@@ -76,6 +77,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
             } else {
                 continue;
             };
+        // The proof cites each read by the history index of its completion, `returned`.
         let mut proof = vec![(read.attempt, read.attempt.returned)];
         if settings.total.is_none() && anomaly != "negative-balance" {
             proof.push((first.attempt, first.attempt.returned));
@@ -85,9 +87,10 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(CheckResult::default())
 }
 
-/// Parses the result of a read: a map from account to balance, a list of balances, or a list of
-/// accounts.
+/// Parses the result of a read. The result can be a map from account to balance, a list of
+/// balances, or a list of accounts with their balances. Returns `None` for anything else.
 fn parse_balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
+    // The balances may be nested in a field named `balances` or `accounts`.
     let inner = result.field_values("balances accounts").next();
     let result = inner
         .filter(|value| value.as_number().is_none())
@@ -124,8 +127,8 @@ fn parse_balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>>
     Some(balances)
 }
 
-/// Returns the name and balance of the account at position `index` of a list. An account without a
-/// name is named by its index.
+/// Returns the ID and the balance of `account`, which is the element at position `index` of a list.
+/// If the element has no ID, `index` serves as the ID.
 fn parse_account(index: usize, account: &Value) -> Option<(Value, &Value)> {
     if let Some([account, balance]) = account.as_seq() {
         return Some((account.clone(), balance));
@@ -146,6 +149,7 @@ fn to_billionths(amount: &Value) -> Option<i128> {
     let text = match amount {
         Value::Int(amount) => return amount.get().checked_mul(SCALE),
         Value::Float(Float(x)) if x.is_finite() => format!("{x:.9}"),
+        // In EDN, an exact decimal has the suffix `M`, as in `1.50M`.
         Value::Symbol(text) | Value::Str(text) => text.trim_end_matches('M').trim().to_owned(),
         _ => return None,
     };

@@ -1,19 +1,20 @@
-//! Converts the operations on an object, such as a register or a queue, to the canonical form that
-//! the models expect.
+//! Converts the operations on an object to a canonical form, so that the data models (such as
+//! `register` and `queue`) are independent of file formats.
 //!
-//! The models are independent of file formats. Module [`wrapping`](super::wrapping) unwraps
-//! arguments, module [`conventions`](super::conventions) locates the keys, and module
-//! [`responses`](super::responses) interprets the responses. This module then turns each operation
-//! into a [`Call`] with these values:
+//! Three other modules prepare the conversion. Module [`wrapping`](super::wrapping) unwraps
+//! arguments, module [`conventions`](super::conventions) infers where the file stores keys, and
+//! module [`responses`](super::responses) interprets the responses. This module then turns each
+//! operation into a [`Call`] with these values:
 //!
 //! | operation | argument | result |
 //! |---|---|---|
 //! | a query, such as `read` | `nil` | the response |
 //! | an update, such as `write` | the argument | the argument |
 //! | `cas` | `[from to]` | `[from to]` |
-//! | `add` to a counter | the delta | the sum that was returned, or `nil` |
+//! | `add` to a counter | the delta | the counter's new total, or `nil` if it is unknown |
 //!
-//! A rejected operation becomes `fail`, and an operation with an unknown outcome becomes `info`.
+//! The outcome of a call is `fail` if the system rejected the operation, and `info` if it is
+//! unknown whether the operation took effect.
 
 use super::catalog::REGISTER_READ;
 use super::conventions::{Conventions, ReturnedTotal};
@@ -24,17 +25,17 @@ use super::{CasReturns, Keys};
 use crate::edn::{Cell, Value};
 use crate::history::{Kind, Transcript};
 
-/// An operation in canonical form. A `Cell` is a compact handle for a value in the transcript (the
-/// parsed file).
+/// An operation in canonical form. A `Cell` is a compact handle to a value in the parsed file,
+/// which is called the *transcript*.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
     pub argument: Cell,
     /// The result, as defined by the table in the module comment.
     pub result: Cell,
-    /// The positions of the invocation and the completion in the transcript. They are equal if
-    /// there is no completion.
+    /// The positions of the invocation and the completion in the transcript. If there is no
+    /// completion, the invocation's position appears twice.
     pub positions: [u32; 2],
-    /// The index of the function in the model's list of functions.
+    /// The index of the operation's function (such as `read`) in the model's list of functions.
     pub function: u8,
     /// The outcome, which is `info` if there is no completion.
     pub outcome: Kind,
@@ -43,20 +44,22 @@ pub(super) struct Call {
 /// Keeps `Call` small, because a history can have millions of calls.
 const _: () = assert!(size_of::<Call>() <= 32);
 
-/// Splits the operations of a file into key, argument and response.
+/// Splits each operation of a file into its key, its argument and its response.
 pub(super) struct OperationSplitter<'a> {
     pub transcript: &'a Transcript,
     pub conventions: &'a Conventions,
 }
 
 impl OperationSplitter<'_> {
-    /// Returns the key of an operation: `Cell::ABSENT` if the file has no keys, or `None` if this
-    /// operation lacks one. Some clients record the key only in the completion.
+    /// Returns the key of an operation. Returns `Some(Cell::ABSENT)` if the file does not use keys
+    /// at all. Returns `None` if the file uses keys, but this operation has no key.
     pub fn key(&self, pair: &OperationPair<'_>) -> Option<Cell> {
         let key = match self.conventions.keys {
             Keys::None => return Some(Cell::ABSENT),
             Keys::Field => pair.field_value(self.conventions.key_field, self.transcript),
             Keys::Value => {
+                // The key is the first element of the operation's value. Some clients record the
+                // key only in the completion.
                 let recorded_value = if pair.invocation.value.is_nil_or_absent() {
                     pair.completion.value
                 } else {
@@ -112,7 +115,7 @@ impl OperationSplitter<'_> {
         !argument.is_nil_or_absent() && self.transcript.cells.are_equal(answer, argument)
     }
 
-    /// Converts an operation to a `Call`. `key` is the key of the operation's object.
+    /// Converts an operation to a `Call`. `key` identifies the object on which the operation acts.
     pub fn call(&self, pair: &OperationPair<'_>, key: Cell, responses: &ResponseMeanings) -> Call {
         let (argument, answer) = (self.argument(pair), self.answer(pair, key));
         let outcome = || {
@@ -158,9 +161,10 @@ impl OperationSplitter<'_> {
         }
     }
 
-    /// Returns the outcome of a compare-and-set that returned data rather than a status. The
+    /// Returns the outcome of a compare-and-set whose response is data rather than a status. The
     /// outcome is `info` if the data does not show whether the operation took effect. Returns
-    /// `None` if the comparison failed, in which case the operation counts as a read of that data.
+    /// `None` if the comparison failed. The operation then counts as a read that returned this
+    /// data.
     fn cas_outcome(
         &self,
         answer: Cell,
@@ -172,13 +176,16 @@ impl OperationSplitter<'_> {
         match (cas_returns, argument.as_seq()) {
             _ if cas_arguments(answer.clone()) == argument => Some(Kind::Ok),
             (None, _) => Some(Kind::Info),
+            // The response is the old value.
             (Some(CasReturns::Found), Some([from, _])) => (answer == *from).then_some(Kind::Ok),
+            // The response is the value after the operation. Even if it equals `to`, the operation
+            // may have failed, because the register may already have held `to`.
             (Some(CasReturns::Left), Some([_, to])) => (answer == *to).then_some(Kind::Info),
             _ => Some(Kind::Ok),
         }
     }
 
-    /// Returns the counter's total after an increment, or `None` if this file's increments do not
+    /// Returns the counter's total after an increment, or `None` if the history's increments do not
     /// return a total.
     fn total_after_increment(&self, answer: Cell, argument: Cell) -> Option<Cell> {
         let sum = self.transcript.cells.as_integer(answer)?;
@@ -198,7 +205,8 @@ impl OperationSplitter<'_> {
     }
 }
 
-/// Converts a compare-and-set whose comparison failed to a read of the value that it found.
+/// Treats a failed compare-and-set as a read, and returns that read. Its result is the value that
+/// the compare-and-set found.
 fn cas_as_read(pair: &OperationPair<'_>, found_value: Cell) -> Call {
     Call {
         argument: Cell::NIL,
@@ -209,8 +217,8 @@ fn cas_as_read(pair: &OperationPair<'_>, found_value: Cell) -> Call {
     }
 }
 
-/// Converts a compare-and-set argument with named fields to `[from to]`. Other values are returned
-/// unchanged.
+/// Converts a compare-and-set argument such as `{:old 1 :new 2}` to the form `[from to]`. Other
+/// values are returned unchanged.
 pub(super) fn cas_arguments(value: Value) -> Value {
     let from = value
         .field_values("from old expected expect compare")

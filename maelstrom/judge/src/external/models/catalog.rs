@@ -1,4 +1,7 @@
-//! Lists the models and their operations, with the common aliases of each.
+//! Lists the data models that a history can be checked against, such as registers and queues.
+//!
+//! Each model has *functions*, which are its kinds of operation, such as `read` and `write`. Models
+//! and functions also have aliases: the names that other tools commonly use for them.
 
 use super::collection::Collection;
 use super::operations::{Function, Role};
@@ -7,6 +10,7 @@ use super::{
     transactions,
 };
 
+/// Defines a function. `aliases` is a space-separated list.
 const fn function(name: &'static str, role: Role, aliases: &'static str) -> Function {
     Function {
         name,
@@ -37,7 +41,11 @@ const DEQUEUE: Function = function(
 );
 const DRAIN: Function = function("drain", Role::Query, "dequeueall popall");
 
-/// Every model.
+/// All data models.
+///
+/// `Checker::Objects` holds a checker for a single object, such as one register, and an optional
+/// checker for consistency models that ignore real time. `Checker::Transactions` holds the name of
+/// the micro-operation that writes, and a checker for the whole history.
 pub static MODELS: [NamedModel; 13] = [
     NamedModel {
         name: "register",

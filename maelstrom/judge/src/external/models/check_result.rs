@@ -1,4 +1,5 @@
-//! Defines `CheckResult`, a general-purpose result type for the checkers of the models.
+//! Defines `CheckResult`, the result type for checking a history against a model, such as a
+//! register or a queue.
 
 use super::operations::Attempt;
 use crate::check::findings::{indented, to_edn};
@@ -10,13 +11,14 @@ use crate::edn::Value;
 pub(super) struct CheckResult {
     pub verdict: Verdict,
     pub findings: Vec<Finding>,
-    /// The indices of the operations that took effect, in an order that explains the history. Empty
-    /// if no such order is known.
+    /// A sequential order of operations that explains the history, as a list of history indices. It
+    /// includes only the operations that took effect. The list is empty if no such order is known.
     pub order: Vec<usize>,
 }
 
 impl CheckResult {
-    /// Returns an invalid verdict, proven by the operations with these indices.
+    /// Creates a result with the verdict `Invalid`. `operations` holds the history indices of the
+    /// operations that prove the anomaly.
     pub(super) fn invalid(anomaly: &str, text: String, operations: Vec<usize>) -> CheckResult {
         CheckResult {
             verdict: Verdict::Invalid,
@@ -25,9 +27,9 @@ impl CheckResult {
         }
     }
 
-    /// Returns an invalid verdict whose text lists the operations in `proof`. Each element of
-    /// `proof` is an operation and the history index under which the finding cites it. That is the
-    /// index of either its invocation or its completion.
+    /// Creates a result with the verdict `Invalid`. Its text is `summary`, followed by a list of
+    /// the operations in `proof`. Each element of `proof` pairs an operation (an `Attempt`) with
+    /// the history index to cite, which is the index of either its invocation or its completion.
     pub(super) fn with_proof(
         anomaly: &str,
         summary: &str,
@@ -40,7 +42,7 @@ impl CheckResult {
         CheckResult::invalid(anomaly, text, operations)
     }
 
-    /// Returns an unknown verdict with this reason.
+    /// Creates a result with the verdict `Unknown`. `text` gives the reason.
     pub(super) fn unknown(text: impl Into<String>) -> CheckResult {
         CheckResult {
             verdict: Verdict::Unknown,
@@ -70,7 +72,8 @@ impl Analysis for CheckResult {
     }
 }
 
-/// Wraps an analysis to add remarks, which are notes for the user that do not affect the verdict.
+/// Adds remarks (field 0) to an analysis (field 1). A remark is a note for the user, and does not
+/// affect the verdict.
 #[derive(Debug)]
 pub(super) struct WithRemarks<A: ?Sized>(pub Vec<String>, pub Box<A>);
 

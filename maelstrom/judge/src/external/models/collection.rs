@@ -1,8 +1,9 @@
 //! Checks queues and stacks.
 //!
-//! Most histories add each element only once. Every violation then matches one of a few patterns.
-//! Modules [`queue`] and [`stack`] detect these patterns about as fast as the operations can be
-//! sorted. A history with repeated elements falls back to the general linearizability search.
+//! In most histories, each element is added only once. In such a history, every linearizability
+//! violation matches one of a few patterns. Modules [`queue`] and [`stack`] detect these patterns,
+//! which takes about as long as sorting the operations. If an element is added more than once, the
+//! checker falls back to the general linearizability search.
 
 use super::check_result::CheckResult;
 use super::elements::{CollectionStep, Elements};
@@ -19,7 +20,7 @@ use crate::edn::Value;
 pub(super) enum Collection {
     /// First in, first out.
     Queue,
-    /// Elements come out in any order.
+    /// Any order.
     Bag,
     /// Last in, first out.
     Stack,
@@ -30,8 +31,9 @@ pub(super) enum Collection {
 pub(super) enum CollectionOp {
     /// Adds an element.
     Add(Value),
-    /// Removes an element. `Some(Value::Nil)` means that the collection was empty. `None` means
-    /// that there was no response, so the element is unknown.
+    /// Removes an element, and holds the result. `Some(Value::Nil)` means that the collection was
+    /// empty. `None` means that there was no response, so the removal is *indeterminate*: it may
+    /// have removed any element, or none.
     Remove(Option<Value>),
 }
 
@@ -60,16 +62,17 @@ impl Collection {
         result.unwrap_or_else(|unknown| Box::new(unknown))
     }
 
-    /// Checks the steps (single additions and removals) for violation patterns. Returns `None` if
-    /// the patterns cannot decide whether the history is valid.
+    /// Searches the steps for the patterns that indicate a violation. A step is a single addition
+    /// or removal. Returns `None` if the patterns cannot decide whether the history is valid.
     fn check_patterns(self, steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
         let mut elements = match Elements::from_steps(steps) {
             Ok(elements) => elements?,
             Err(violation) => return Some(violation),
         };
-        // A removal without a response is indeterminate, and may have removed any element. Guess
-        // which one by giving each missing element a deadline: the time by which it must be removed
-        // to avoid a violation.
+        // An indeterminate removal may have removed any element, so guess which element it took.
+        // The candidates are the elements that no removal returned. Each candidate has a deadline:
+        // if it is still in the collection after that time, the history has a violation. Assign the
+        // removals to the candidates, earliest deadline first.
         let all_elements = elements.all.clone();
         let are_deadlines_met = match self {
             Collection::Queue => {
@@ -80,13 +83,15 @@ impl Collection {
                 stack::pop_deadline(element, &all_elements)
             }),
         };
-        // If the deadlines cannot be met, no other guess would avoid a violation either.
+        // A violation is certain if there was nothing to guess. It is also certain if a deadline
+        // was missed, because then every other guess would miss a deadline too.
         let is_violation_certain = elements.indeterminate_removals.is_empty() || !are_deadlines_met;
         let order_violation = match self {
             Collection::Queue => queue::fifo_violation(&elements.all),
             Collection::Bag => None,
             Collection::Stack => stack::nesting_violation(&elements.all),
         };
+        // The other kind of violation is a removal that found nothing in a nonempty collection.
         match order_violation.or_else(|| elements.find_false_empty_result(self.name())) {
             None => Some(CheckResult::default()),
             // The violation may be due to a wrong guess about the indeterminate removals.
@@ -97,7 +102,7 @@ impl Collection {
 }
 
 impl Model for Collection {
-    /// The elements in insertion order, or sorted for a bag.
+    /// The elements in insertion order. A bag keeps them sorted instead.
     type State = Vec<Value>;
     type Op = CollectionOp;
 
@@ -142,6 +147,8 @@ impl Model for Collection {
         next
     }
 
+    /// Returns whether `unanswered`, a call without a response, could have influenced the result of
+    /// `op`.
     fn may_explain(&self, unanswered: &CollectionOp, op: &CollectionOp) -> bool {
         match (unanswered, op) {
             // If `op` is an addition or an indeterminate removal, it has no result that
@@ -150,8 +157,8 @@ impl Model for Collection {
             (CollectionOp::Add(element), CollectionOp::Remove(Some(removed_element))) => {
                 removed_element == element
             }
-            // In a bag, an indeterminate removal can account for an empty result, but has no effect
-            // on the removal of another element.
+            // An indeterminate removal can change what a later removal returns. In a bag, it
+            // matters only if the later removal found the bag empty.
             (CollectionOp::Remove(_), CollectionOp::Remove(Some(removed_element))) => {
                 *self != Collection::Bag || removed_element.is_nil()
             }
@@ -167,8 +174,8 @@ impl Sequential for Collection {
         })
     }
 
-    /// Splits operations into steps. A drain (an operation that removes all elements) becomes one
-    /// removal per element, and a final removal that finds nothing.
+    /// Splits operations into steps. A drain is an operation that removes all elements. It becomes
+    /// one removal per element, followed by a removal that finds the collection empty.
     fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<CollectionStep<'a>>, CheckResult> {
         let mut steps = Vec::with_capacity(attempts.len());
         for attempt in attempts {
@@ -193,6 +200,7 @@ impl Sequential for Collection {
         Ok(steps)
     }
 
+    /// Returns the cost of copying a state: one for the vector, and one for each element.
     fn size(&self, contents: &Vec<Value>) -> usize {
         1 + contents.len()
     }

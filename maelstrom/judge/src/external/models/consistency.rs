@@ -1,5 +1,8 @@
-//! Determines which options, including `--consistency`, a data model such as `register` or `queue`
-//! supports. An unsupported option makes the verdict unknown.
+//! Checks the options of `eddy check` against the data model, and classifies the consistency models
+//! that `--consistency` requests.
+//!
+//! A *data model*, such as `register` or `queue`, supports only some of the options. If an
+//! unsupported option is given, the verdict is unknown.
 
 use super::{Checker, NamedModel, Options};
 use crate::check::txn::model_names;
@@ -12,7 +15,7 @@ pub fn consistency_names() -> Vec<&'static str> {
     names
 }
 
-/// Returns an error message if a model cannot honor these options.
+/// Returns an error message if the data model does not support one of the given options.
 pub(super) fn unsupported_option_error(
     model: &NamedModel,
     options: &Options<'_>,
@@ -23,7 +26,8 @@ pub(super) fn unsupported_option_error(
     let supports_keys = matches!(model.checker, Checker::Objects(..));
     let supports_consistency = !model_is(&["bank", "log"]);
     let is_increments_return_given = options.increments_return_sums.is_some();
-    // Each row has an option, whether it was given, and whether the model supports it.
+    // Each row holds an option's name, whether the option was given, and whether the data model
+    // supports it.
     let (option, ..) = [
         ("--initial", !options.initial.is_nil(), supports_initial),
         (
@@ -32,8 +36,8 @@ pub(super) fn unsupported_option_error(
             supports_consistency,
         ),
         ("--keys", options.keys.is_some(), supports_keys),
-        // Only a counter rejects this option. For registers it has an effect, and the remaining
-        // models already treat `nil` as the absence of a value.
+        // `--strict-nil` makes a read of `nil` mean that the object is empty. Registers implement
+        // this option, and all other models except `counter` always behave that way.
         ("--strict-nil", options.strict_nil, !model_is(&["counter"])),
         (
             "--increments-return",
@@ -61,20 +65,21 @@ pub(super) fn unsupported_option_error(
     ))
 }
 
-/// Returns whether `consistency` is eventual consistency and the model supports it.
+/// Returns whether `consistency` is `"eventual"` and the data model supports eventual consistency.
 pub(super) fn is_eventual(model: &NamedModel, consistency: &str) -> bool {
     matches!(model.name, "set" | "counter") && consistency == "eventual"
 }
 
-/// Returns whether any requested consistency model depends on the real-time order of different
-/// clients' operations.
+/// Returns whether any requested consistency model depends on the real-time order between
+/// operations of different clients. If no model was requested, the default model applies, and the
+/// result is true.
 pub(super) fn needs_real_time(options: &Options<'_>) -> bool {
     let is_real_time = |name: &String| Level::from_name(name).is_none_or(Level::respects_real_time);
     options.consistency.is_empty() || options.consistency.iter().any(is_real_time)
 }
 
 /// Returns whether all requested consistency models are weaker than linearizability. Returns false
-/// if none was requested, because linearizability is the default.
+/// if no model was requested, because the default is linearizability.
 pub(super) fn is_weaker_than_linearizability(options: &Options<'_>) -> bool {
     let is_linearizable =
         |name: &String| Level::from_name(name).is_some_and(Level::is_linearizable);

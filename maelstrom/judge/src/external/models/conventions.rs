@@ -1,12 +1,18 @@
-//! Infers the conventions of a history file: where operations record their keys, and what
-//! increments return.
+//! Infers two conventions of a history file: where its operations record their keys, and what a
+//! counter's increment operation returns.
 //!
-//! A single operation is often ambiguous: `[1 2]` can be a key and a value, or just a value. The
-//! file as a whole is rarely ambiguous. If reads are invoked with `nil`, there is one object, and
-//! if they are invoked with `[1 nil]`, there are several.
+//! A single operation is often ambiguous. For example, `[1 2]` can be a key and a value, or a
+//! single value that is a list. The file as a whole is rarely ambiguous. If reads are invoked with
+//! `nil`, the history has no keys and describes a single object, such as one register. If reads are
+//! invoked with arguments like `[1 nil]`, the history has one object per key.
 //!
-//! The code calls a response an *answer*. A *query* is a read, or a removal such as `dequeue`. A
-//! *label* is a field such as `name` or `topic`, which may be the key.
+//! This module uses these terms:
+//!
+//! * A *function* is a type of operation, such as `read` (Jepsen's `:f`).
+//! * A *query* is a read, or a removal such as `dequeue`.
+//! * An *answer* is an operation's response.
+//! * A *label* is a field, such as `name` or `topic`, that may or may not hold the key.
+//! * A `Transcript` is the parsed file, and a `Cell` is a handle to one value in it.
 
 use super::objects::{OperationPair, PairedOperations};
 use super::operations::{Function, Role};
@@ -18,12 +24,13 @@ use crate::history::Kind;
 /// The conventions that all operations of a file follow.
 #[derive(Debug)]
 pub(super) struct Conventions {
+    /// Where the operations record their keys.
     pub keys: Keys,
-    /// The field that holds the keys, if they are in a field.
+    /// The field that holds the keys. If there is no such field, this value is a placeholder.
     pub key_field: Field,
-    /// Whether an increment returns the old or the new total, or `None` if it returns its argument.
+    /// Which total an increment returns, or `None` if increments do not return a total.
     pub returned_total: Option<ReturnedTotal>,
-    /// Statistics about the operations of each function.
+    /// The statistics for each function, by function index.
     pub stats: Vec<FunctionStats>,
     /// Whether the file follows Jepsen's conventions: reads return numbers or `nil`, and updates
     /// echo their argument.
@@ -39,10 +46,10 @@ pub(super) enum ReturnedTotal {
     Before,
 }
 
-/// The shape of an argument or a response. Values of the first two shapes hold at most a key.
+/// The shape of an argument or a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
-    /// `nil`, or no value.
+    /// `nil`, or a missing value.
     Nothing,
     /// `[key nil]` or `[key]`.
     OnlyKey,
@@ -55,7 +62,7 @@ enum Shape {
     Other,
 }
 
-/// The number of values of each shape.
+/// The number of values of each shape, indexed by `Shape as usize`.
 type ShapeCounts = [usize; 6];
 
 /// The shapes that a key-value pair can have.
@@ -82,15 +89,16 @@ impl Shape {
 pub(super) struct FunctionStats {
     arguments: ShapeCounts,
     answers: ShapeCounts,
-    /// The number of operations for which the file records only a response, because one entry with
-    /// one value holds the whole operation.
+    /// The number of operations for which the file records a response but no argument. Each such
+    /// operation is a single entry with a single value.
     response_only_count: usize,
 }
 
 impl FunctionStats {
-    /// Returns whether the arguments are recorded only in completions. That is assumed if no
-    /// invocation has more than a key, but some completion has a value.
+    /// Returns whether the file records this function's arguments only in completions. That is
+    /// assumed if every invocation holds at most a key, and some completion holds a value.
     pub fn is_argument_in_completion(&self) -> bool {
+        // Skip `Nothing` and `OnlyKey` in the arguments, and `Nothing` in the answers.
         let [_, _, arguments @ ..] = self.arguments;
         let [_, answers @ ..] = self.answers;
         arguments.iter().sum::<usize>() == 0 && answers.iter().sum::<usize>() > 0
@@ -98,8 +106,9 @@ impl FunctionStats {
 }
 
 impl Conventions {
-    /// Infers the conventions from all operations of a file, and appends any assumptions to
-    /// `notes`. `keys` is the location of the keys, if already known.
+    /// Infers the conventions from all operations of a file. `keys` says where the keys are, if the
+    /// caller already knows. Whenever this function has to guess, it appends a note for the user to
+    /// `notes`.
     pub fn infer(
         transcript: &Transcript,
         paired_operations: &PairedOperations,
@@ -156,8 +165,8 @@ impl Conventions {
         }
     }
 
-    /// Returns the command-line flags that reproduce the inferred conventions.
-    /// `has_nonstandard_keys` is true if the file does not record keys the way Jepsen does.
+    /// Returns the command-line options that reproduce these conventions. `has_nonstandard_keys` is
+    /// true if the file records keys differently from Jepsen.
     pub fn cli_options(
         &self,
         transcript: &Transcript,
@@ -176,8 +185,8 @@ impl Conventions {
         } else {
             CliOption::not_inferred(keys)
         }];
-        // Omit `--keys none` if it is only the default. Passing it would also suppress the check
-        // for unrecognized fields that may be keys.
+        // Omit `--keys none` if it merely restates the default. Passing it explicitly has a side
+        // effect: it disables the check for unrecognized fields that may be keys.
         cli_options
             .retain(|_| self.keys != Keys::None || has_nonstandard_keys || options.keys.is_some());
         let first = paired_operations.pairs(transcript).next();
@@ -208,8 +217,9 @@ impl Conventions {
         cli_options
     }
 
-    /// If operations have both a user-declared key field and a key inside their value, returns the
-    /// field's contents. The two together form a composite key.
+    /// Returns the outer part of an operation's composite key, or `None` if the key is not
+    /// composite. A key is composite if the operation's value contains a key, and the user has also
+    /// declared a key field. That field holds the outer part.
     pub fn outer_key(&self, pair: &OperationPair<'_>, transcript: &Transcript) -> Option<Cell> {
         if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
             return None;
@@ -221,8 +231,8 @@ impl Conventions {
     }
 }
 
-/// Returns whether to use the labels as keys, and adds a note if so. Every operation must have a
-/// label, and there must be at least two distinct labels.
+/// Returns whether to use the labels as keys, and adds a note if so. Labels are used if every
+/// operation has a label, and the labels are not all equal.
 fn are_labels_keys(
     transcript: &Transcript,
     paired_operations: &PairedOperations,
@@ -245,7 +255,8 @@ fn are_labels_keys(
     true
 }
 
-/// Infers whether the values of operations begin with a key.
+/// Infers whether each operation's value begins with a key, as in `[key value]`. Returns
+/// `Keys::Value` if so, and `Keys::None` otherwise.
 fn infer_keys_in_values(
     functions: &[Function],
     stats: &[FunctionStats],
@@ -267,7 +278,7 @@ fn infer_keys_in_values(
     let unkeyed_shapes = [Shape::Nothing, Shape::OnlyKey, Shape::Other];
     let updates_have_keys = count_updates(&KEYED_SHAPES) > 0 && count_updates(&unkeyed_shapes) == 0;
 
-    // A query is invoked with either a key or nothing.
+    // Queries are the best evidence, because a query's only possible argument is a key.
     let queries_without_argument = count_arguments(Role::Query, &[Shape::Nothing]);
     if count_arguments(Role::Query, &[Shape::OnlyKey]) > 0
         || (queries_without_argument == 0
@@ -288,9 +299,9 @@ fn infer_keys_in_values(
         {
             return Keys::None;
         }
-        // Updates and responses look like `[key value]`, but queries have no key. If the file
-        // records only the responses of queries, their keys are merely unrecorded, so assume keys.
-        // Otherwise assume one object whose values are pairs.
+        // Updates and responses look like `[key value]`, but the queries show no key. If the file
+        // records only the responses of queries, their keys may simply be unrecorded, so assume
+        // that there are keys. Otherwise assume a single object whose values are pairs.
         let are_queries_response_only = stats
             .iter()
             .map(|stats| stats.response_only_count)
@@ -333,7 +344,8 @@ fn infer_keys_in_values(
 const ASSUMED_TOTALS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only \
                                  acknowledge it, use --increments-return argument";
 
-/// Infers whether an increment returns the counter's old total, its new total, or neither (`None`).
+/// Infers whether an increment returns the counter's old total or its new total. Returns `None` if
+/// it returns neither, for example because it only echoes its argument.
 fn infer_returned_total(
     transcript: &Transcript,
     paired_operations: &PairedOperations,
@@ -356,17 +368,17 @@ fn infer_returned_total(
     };
     // The number of increments with a numeric response.
     let mut answer_count = 0;
-    // Whether any response differs from its argument, and whether any is less than the initial
-    // value plus the amount added. Without subtractions, such a response can only be an old total.
+    // A new total is normally at least the counter's initial value plus the amount added. A lower
+    // response therefore suggests that increments return the old total.
     let (mut has_non_echo_answer, mut has_answer_below_delta) = (false, false);
-    // If anything is subtracted, the total may drop below its initial value.
+    // Subtractions invalidate that evidence, because they can make even a new total that low.
     let has_subtractions = pairs.clone().any(|pair| {
         let function = &functions[pair.function];
         let is_negative = as_number(pair.invocation.value).is_some_and(i64::is_negative);
         function.role == Role::Increment && is_negative != (function.name == "subtract")
     });
-    // Whether the file uses an alias such as `incr` instead of `add` or `subtract`. Functions with
-    // such names usually return the total.
+    // Whether the file calls the function something like `incr`, instead of `add` or `subtract`.
+    // Functions with such names usually return the total.
     let mut has_incr_like_name = false;
     let (mut smallest_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
     let initial = options.initial.as_int().unwrap_or(0);
@@ -401,7 +413,8 @@ fn infer_returned_total(
     };
     let returns_total = match options.increments_return_sums {
         Some(returns_total) => returns_total,
-        // A constant response is an acknowledgment, provided that reads show the counter changing.
+        // All increments returned the same number, although reads show that the counter changed.
+        // That number is a mere acknowledgment, not a total.
         None if has_non_echo_answer
             && answer_count > 2
             && smallest_answer == largest_answer
@@ -420,9 +433,9 @@ fn infer_returned_total(
             );
             true
         }
-        // Every response equals its argument, so it is probably an echo, as in Jepsen. Assume
-        // totals only if the function's name suggests them, and no read returned more than the
-        // largest response.
+        // Every response equals its argument, so the responses are probably echoes, as in Jepsen.
+        // They are taken for totals only under two conditions: the function has a name like `incr`,
+        // and no read returned more than the largest response.
         None => {
             let returns_total = has_incr_like_name && largest_read <= largest_answer;
             notes.extend(

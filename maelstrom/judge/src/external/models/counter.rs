@@ -11,8 +11,9 @@ use crate::check::{Analysis, counter};
 use crate::edn::Value;
 use crate::history::History;
 
-/// Checks a history of `add`, `subtract` and `read`. Under `eventual` consistency, only the final
-/// reads are checked: those that began after the last update.
+/// Checks the `add`, `subtract` and `read` operations on one counter. By default, they must be
+/// linearizable. Under `eventual` consistency, only the *final reads* are checked. A read is final
+/// if it began after the last update.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let model = match Counter::new(&settings.initial) {
         Ok(model) => model,
@@ -21,7 +22,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     if !settings.is_eventual {
         return object::check(&model, object);
     }
-    // If an operation is malformed, leave it to the general checker, which reports that operation.
+    // If any operation is malformed, fall back to the linearizability checker, which will report
+    // the malformed operation.
     let is_malformed = |attempt: &Attempt| {
         model
             .operation(attempt.f, &attempt.argument, attempt.result.as_ref())
@@ -39,8 +41,9 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(analysis)
 }
 
-/// Searches for a valid order of the operations on all counters. The order need not respect real
-/// time.
+/// Checks whether the operations on all counters fit into one sequence that explains every result.
+/// The sequence need not respect real time. `order` says whether it must preserve the order of each
+/// process's operations.
 pub(super) fn check_without_real_time(
     objects: &Objects<'_>,
     settings: &Settings,
@@ -52,8 +55,8 @@ pub(super) fn check_without_real_time(
     }
 }
 
-/// Rewrites a history so that the counter starts at 0 and has only additions. Reads that began
-/// after the last addition are marked as final.
+/// Rewrites a history into the form that `counter::check` expects. The counter starts at 0, every
+/// subtraction becomes a negative addition, and the final reads are marked with `final?`.
 fn with_final_reads(history: &History, initial: i128) -> History {
     let updates = history.clients().filter(|op| op.f != "read");
     let last_update_index = updates.map(|op| op.index).max();
@@ -80,11 +83,11 @@ fn with_final_reads(history: &History, initial: i128) -> History {
 }
 
 /// Returns the amount that an operation adds, which is negative for `subtract`. A `nil` argument
-/// counts as 1. Returns `None` if the argument is not an integer.
+/// counts as 1. Returns `None` for any other argument that is not an integer.
 fn delta(f: &str, value: &Value) -> Option<i128> {
     let amount = match value {
         Value::Nil => 1,
-        // Sums of 64-bit amounts cannot overflow an `i128`.
+        // Accept only 64-bit amounts, so that their sum cannot overflow an `i128`.
         amount => amount.as_int()?.into(),
     };
     Some(if f == "subtract" { -amount } else { amount })
@@ -94,7 +97,7 @@ fn delta(f: &str, value: &Value) -> Option<i128> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct CounterOp {
     delta: i128,
-    /// The total that the operation returned, if any.
+    /// The counter value that the operation returned, if any.
     sum: Option<i128>,
 }
 
@@ -103,6 +106,8 @@ struct Counter {
 }
 
 impl Counter {
+    /// Creates the model. If `initial` is neither `nil` nor an integer, returns an error that holds
+    /// an unknown verdict.
     fn new(initial: &Value) -> Result<Counter, CheckResult> {
         match initial {
             Value::Nil => Ok(Counter { initial: 0 }),

@@ -1,8 +1,10 @@
-//! Checks the order of the elements within a drain.
+//! Checks that each drain of a queue returns its elements in a valid order.
 //!
-//! A drain is a sequence of dequeues, the last of which finds the queue empty. The other queue
-//! checks treat those dequeues as concurrent, and so accept them in any order. In this module, a
-//! *step* is one enqueue or dequeue.
+//! A *drain* is one operation that dequeues elements until the queue is empty. The other queue
+//! checks treat a drain's dequeues as concurrent, and so accept them in any order.
+//!
+//! In this module, a *step* is one enqueue or dequeue, paired with the operation that it belongs
+//! to. All steps of a drain belong to the same operation, so they have the same invocation index.
 
 use std::collections::BTreeMap;
 
@@ -15,13 +17,15 @@ use crate::check::object::Model;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
-/// The linearizability search is skipped if the history has more steps than this, because each
-/// search state holds a copy of the queue.
+/// The maximum number of steps for which the linearizability search is run. The search is
+/// expensive, because each search state holds a copy of the queue.
 const MAX_SEARCH_STEPS: usize = 60;
 
-/// Checks the order within each drain, given a history that is otherwise valid. First looks for a
-/// simple reordering in a FIFO queue, and then runs a linearizability search. `name` names the
-/// collection in explanations.
+/// Checks the order within each drain. The history must have passed the other checks.
+///
+/// For a FIFO queue, first looks for a drain that returned two elements in the wrong order. If
+/// there is no such drain, runs a linearizability search. `name` is what explanations call the
+/// collection.
 pub(super) fn check_order(
     collection: Collection,
     steps: &[CollectionStep<'_>],
@@ -49,7 +53,7 @@ pub(super) fn check_order(
     }
 }
 
-/// Finds a drain that returned two elements in the reverse of their enqueue order.
+/// Finds a drain that returned two elements out of their enqueue order.
 fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
     let all_elements = Elements::from_steps(steps).ok()??.all;
     let elements: BTreeMap<&Value, _> = all_elements
@@ -91,8 +95,8 @@ impl Model for OrderedDrainModel {
     /// The contents of the collection, and the number of removals that each drain has made so far.
     /// A drain is identified by its invocation index.
     type State = (Vec<Value>, BTreeMap<usize, usize>);
-    /// An addition or a removal. If the removal is part of a drain, the second element holds the
-    /// drain's invocation index and the removal's position within the drain.
+    /// An addition or a removal. If it is part of a drain, the `Option` holds the drain's
+    /// invocation index and the removal's position within the drain.
     type Op = (CollectionOp, Option<(usize, usize)>);
 
     fn initial(&self) -> Self::State {
@@ -105,6 +109,7 @@ impl Model for OrderedDrainModel {
         (op, drain_position): &Self::Op,
     ) -> Vec<Self::State> {
         let mut drain_progress = drain_progress.clone();
+        // A removal can happen only after all earlier removals of the same drain.
         if let Some((drain, position)) = *drain_position
             && drain_progress.insert(drain, position + 1).unwrap_or(0) != position
         {

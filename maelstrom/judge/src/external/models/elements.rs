@@ -1,9 +1,10 @@
-//! Tracks the lifetime of each element of a queue or stack, provided that no element is added twice.
+//! Tracks when each element of a queue or stack was added and removed. This works only for
+//! histories in which no element is added twice.
 //!
-//! Times are history indices, and `usize::MAX` means never. An indeterminate operation (one without
-//! a response) has no end time. An indeterminate addition counts if some removal returned its
-//! element, and is ignored otherwise. An indeterminate removal can account for one element that no
-//! other removal returned.
+//! Times are history indices, and `usize::MAX` means never. An *indeterminate* operation has no
+//! response, and therefore no end time. An indeterminate addition is treated as successful if some
+//! removal returned its element, and is ignored otherwise. An indeterminate removal may have
+//! removed any one element that no other removal returned.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,7 @@ use super::collection::CollectionOp;
 use super::operations::Attempt;
 use crate::edn::Value;
 
-/// One addition or removal, and the operation that it belongs to.
+/// One addition or removal, paired with the operation (`Attempt`) in the history that performed it.
 pub(super) type CollectionStep<'a> = (CollectionOp, &'a Attempt);
 
 /// An element, with the operations that added and removed it.
@@ -24,23 +25,23 @@ pub(super) struct Element<'a> {
 }
 
 impl Element<'_> {
-    /// Returns the time from which the element was certainly present.
+    /// Returns the start of the period in which the element was certainly present.
     pub(super) fn present_from(&self) -> usize {
         self.addition.returned
     }
 
-    /// Returns the time until which the element was certainly present.
+    /// Returns the end of the period in which the element was certainly present.
     pub(super) fn present_until(&self) -> usize {
         self.removal.map_or(usize::MAX, |removal| removal.invoked)
     }
 
-    /// Returns the time from which the element was certainly absent again.
+    /// Returns the earliest time at which the element had certainly been removed.
     pub(super) fn absent_from(&self) -> usize {
         self.removal.map_or(usize::MAX, |removal| removal.returned)
     }
 }
 
-/// The elements of a collection, and the removals that returned no element.
+/// The elements of a collection, and the removals that are not known to have removed an element.
 pub(super) struct Elements<'a> {
     pub all: Vec<Element<'a>>,
     /// The removals that found the collection empty.
@@ -54,8 +55,8 @@ impl<'a> Elements<'a> {
     ///
     /// # Errors
     ///
-    /// Returns a violation if an element was removed at a time when it cannot have been in the
-    /// collection.
+    /// Returns a violation if a removal returned an element that cannot have been in the collection
+    /// at that time.
     pub(super) fn from_steps(
         steps: &'a [CollectionStep<'a>],
     ) -> Result<Option<Elements<'a>>, CheckResult> {
@@ -91,11 +92,12 @@ impl<'a> Elements<'a> {
         }))
     }
 
-    /// Assigns the indeterminate removals to the elements that have no recorded removal, earliest
-    /// deadline first. Returns whether all deadlines can be met. Returns true if there are no such
-    /// removals.
+    /// Assigns the indeterminate removals to the elements that have no recorded removal. The
+    /// element with the earliest deadline gets the earliest removal. Returns whether all deadlines
+    /// can be met. If the history has no indeterminate removals, does nothing and returns `true`.
     ///
-    /// `deadline` returns the time by which an element must be removed to avoid a violation.
+    /// `deadline` returns an element's deadline. To avoid a violation, the element's removal must
+    /// begin before that time.
     pub(super) fn assign_indeterminate_removals(
         &mut self,
         deadline: impl Fn(&Element<'a>) -> usize,
@@ -103,6 +105,8 @@ impl<'a> Elements<'a> {
         if self.indeterminate_removals.is_empty() {
             return true;
         }
+        // If a later removal finds the collection empty, its completion is another deadline for the
+        // element.
         let first_empty_result_time = |element: &Element<'_>| {
             let is_later = |removal: &&&Attempt| removal.invoked > element.present_from();
             let completion_times = self
@@ -133,8 +137,9 @@ impl<'a> Elements<'a> {
         are_deadlines_met
     }
 
-    /// Finds a removal that returned nothing, although the collection was certainly nonempty
-    /// throughout the operation. `name` names the collection in the explanation.
+    /// Looks for a removal that found the collection empty, although the collection certainly held
+    /// an element during the whole removal. `name` is the word for the collection in the
+    /// explanation, such as `queue`.
     pub(super) fn find_false_empty_result(&self, name: &str) -> Option<CheckResult> {
         let is_present = |element: &&Element<'_>| element.present_from() < element.present_until();
         let nonempty_periods =
@@ -150,8 +155,8 @@ impl<'a> Elements<'a> {
                 continue;
             };
             if *period_end > end {
-                // To shorten the proof, keep only the elements that were removed later than every
-                // element before them.
+                // Shorten the proof. Keep only the elements that were present during
+                // `empty_removal` and that stayed longer than all earlier elements.
                 let mut latest_removal = 0;
                 let mut proof = group.clone();
                 proof.retain(|element| {
@@ -176,9 +181,9 @@ impl<'a> Elements<'a> {
     }
 }
 
-/// Splits the elements into groups wherever the collection may have been empty. Each group covers
-/// one period in which the collection was certainly nonempty. Returns each group with the end of
-/// its period.
+/// Splits the elements into groups, one for each period in which the collection was certainly
+/// nonempty. Between two periods, the collection may have been empty. Returns pairs of a period's
+/// end time and its group.
 pub(super) fn split_where_empty<'a>(
     mut elements: Vec<Element<'a>>,
 ) -> Vec<(usize, Vec<Element<'a>>)> {
@@ -232,8 +237,8 @@ fn record_removal<'a>(
     Ok(())
 }
 
-/// Builds an invalid result. Its proof lists `operation` and the additions and removals of
-/// `elements`.
+/// Builds the result for a violation. The proof in the result lists `operation`, and the operations
+/// that added and removed `elements`.
 pub(super) fn violation_with_proof<'a>(
     anomaly: &str,
     summary: String,

@@ -1,10 +1,14 @@
-//! Looks for evidence that an unrecognized field of a history file is not part of the key.
+//! Tests whether an unrecognized field of a history file could be part of the *key*, which
+//! identifies the object that an operation acts on. For example, a field `table` might be part of
+//! the key.
 //!
-//! Suppose that the field is part of the key. A *cross-key read* is then a read that returns a
-//! value that was never written under the read's own key. Such a read is invalid under every
-//! consistency model, so either the field is not part of the key or the history is invalid. Finding
-//! such a read takes one pass and needs no checker. This settles most of the questions about
-//! possible key fields that module [`questions`](super::questions) raises.
+//! The test assumes that the field is part of the key, and looks for a *cross-key read*. Such a
+//! read returns a value that was never written under the read's own key. A cross-key read is
+//! invalid under every consistency model. If there is one, either the assumption is wrong or the
+//! history is invalid.
+//!
+//! The test takes one pass and needs no checker. The [`questions`](super::questions) module finds
+//! fields that might be part of the key, and this test is conclusive for most of them.
 
 use foldhash::HashSet;
 
@@ -16,7 +20,7 @@ use crate::edn::{Cell, Cells, Value};
 use crate::external::reader::{Entry, Transcript};
 use crate::history::Kind;
 
-/// The models whose objects return only the initial value or values that a client wrote.
+/// In these data models, a read can return only the initial value or values that a client wrote.
 const MODELS_THAT_RETURN_WRITTEN_VALUES: [&str; 6] = [
     "register",
     "cas-register",
@@ -26,14 +30,15 @@ const MODELS_THAT_RETURN_WRITTEN_VALUES: [&str; 6] = [
     "stack",
 ];
 
-/// Returns the cell (a handle to a value), or `None` if the value is a list. Lists cannot be
-/// compared by cell, because equal lists may be in different cells.
+/// Returns `cell`, or `None` if it refers to a list. A cell is a handle to a value. Lists cannot be
+/// compared by their cells, because equal lists may have different cells.
 fn non_list_cell(cell: Cell, cells: &Cells) -> Option<Cell> {
     cells.as_seq(cell).is_none().then_some(cell)
 }
 
-/// Returns whether the object would have a cross-key read if the field `name` were part of the key.
-/// Returns `None` if that cannot be determined.
+/// Returns whether `object` (such as a register or a queue) would have a cross-key read if a field
+/// were part of the key. `name` is the interned name of that field, and `initial` is the object's
+/// initial value. Returns `None` if the answer cannot be determined.
 pub(super) fn has_cross_key_read_in_object(
     object: &Object<'_>,
     model: &str,
@@ -79,9 +84,12 @@ pub(super) fn has_cross_key_read_in_object(
     Some(false)
 }
 
-/// Returns whether any transaction would have a cross-key read if the field `name` were part of the
-/// key. `operations` yields the invocation and the completion of each transaction. Returns `None`
-/// unless all micro-operations are lists such as `[:r k v]`.
+/// Returns whether any transaction would have a cross-key read if a field were part of the key.
+/// `name` is the interned name of that field. Returns `None` if some micro-operation does not have
+/// the form `[function key value]`.
+///
+/// `operations` yields the invocation and the completion of each transaction. `write_name` is the
+/// name of the write micro-operation: `w` or `append`.
 pub(super) fn has_cross_key_read_in_transactions<'t>(
     transcript: &Transcript,
     operations: impl Iterator<Item = (&'t Entry, &'t Entry)>,

@@ -1,5 +1,5 @@
-//! Checks each object (the register, queue or the like under one key) separately. A history is
-//! linearizable if and only if the history of each object is linearizable (Herlihy and Wing, 1990).
+//! Checks each object separately. Every key in a history identifies one *object*, such as a register or a queue. A
+//! history is linearizable if and only if the history of each object is linearizable (Herlihy and Wing, 1990).
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -13,16 +13,18 @@ use crate::edn::Value;
 /// Objects are checked in parallel only if the history has at least this many entries.
 const PARALLEL_MIN_ENTRIES: usize = 20_000;
 
-/// The maximum number of checker threads. More threads gain little, because reading the file then
-/// dominates the running time.
+/// The maximum number of checker threads. More threads would gain little, because reading the history file already
+/// takes most of the running time.
 const MAX_THREADS: usize = 8;
 
-/// The stack size of a checker thread. Values in a history may be nested hundreds of levels deep.
+/// The stack size of a checker thread. The stack is large because values in a history may be nested hundreds of levels
+/// deep.
 const STACK_BYTES: usize = 64 << 20;
 
 type KeyAnalysis = Box<dyn Analysis + Send>;
 
-/// Checks each object on its own, and combines the results into one analysis.
+/// Checks each object on its own, and combines the results into one analysis. The callback `on_key`, if any, receives
+/// each key's verdict as soon as that key has been checked.
 pub(super) fn check_each_object(
     objects: &Objects<'_>,
     checker: ObjectChecker,
@@ -45,8 +47,7 @@ pub(super) fn check_each_object(
     Box::new(KeyedAnalysis::new(keys.collect(), unchecked_reason))
 }
 
-/// Runs `checker` on every object, using one or more threads. Returns each analysis with the index
-/// of its object.
+/// Runs `checker` on every object, using one or more threads. Returns pairs of an object's index and its analysis.
 fn run_checker_threads(
     objects: &Objects<'_>,
     checker: ObjectChecker,
@@ -69,7 +70,7 @@ fn run_checker_threads(
                     std::iter::from_fn(indices).take_while(|index| *index < objects.len());
                 for index in indices {
                     let analysis = checker(&objects.get(index), settings);
-                    // The receiver stays open until all workers have finished.
+                    // The send cannot fail, because the receiver stays open until all workers have finished.
                     let _ = sender.send((index, analysis));
                 }
             };
@@ -87,12 +88,12 @@ fn run_checker_threads(
     })
 }
 
-/// The analysis of a history of several objects.
+/// The combined analysis of several objects.
 #[derive(Debug)]
 struct KeyedAnalysis {
     /// The key and analysis of each object, sorted by key.
     keys: Vec<(Value, KeyAnalysis)>,
-    /// An explanation for the user, if some operations were not checked.
+    /// If some operations were not checked, a message that tells the user why.
     unchecked_reason: Option<String>,
 }
 
@@ -116,8 +117,8 @@ fn prefix_with_key(key: &Value, text: &str) -> String {
     }
 }
 
-/// Returns the results of one object as EDN. The register checker nests its results under the key,
-/// so this function removes that nesting.
+/// Returns the results of one object as EDN. The register checker wraps its results in a map, as in
+/// `{:results {KEY RESULTS}}`. This function returns only the inner `RESULTS`.
 fn object_results(key: &Value, analysis: &KeyAnalysis) -> Value {
     let results = analysis.to_edn();
     let nested_results = results

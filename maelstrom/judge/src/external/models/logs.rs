@@ -1,12 +1,12 @@
-//! Checks Kafka-style logs.
+//! Checks histories of Kafka-style logs, in which clients send messages and poll for them.
 
 use super::check_result::{CheckResult, WithRemarks};
 use super::{Options, unknown_operation_result};
 use crate::check::{Analysis, log};
 use crate::history::{History, Kind};
 
-/// Checks a log history. A message that no poll returned counts as lost, on the assumption that the
-/// final polls read every log to its end.
+/// Checks the history. The checker assumes that the history ends with polls that read every log to
+/// its end. An acknowledged message therefore counts as lost if no poll returned it.
 pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     let is_send_poll_or_txn = |f: &str| ["send", "poll", "txn"].contains(&f);
     let is_known = |f: &str| {
@@ -29,10 +29,12 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
             "no send or poll succeeded, so nothing was tested",
         ));
     }
+    // Where Jepsen's checker deviates from its own anomaly definitions, follow the definitions.
     let analysis = Box::new(log::check_with_rules(history, log::Rules::Definition));
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
     let note = "the history was assumed to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
-    // Mention the assumption about the final polls if it is the only reason for an invalid verdict.
+    // `Unseen` means that an acknowledged message never appeared in a poll. If that is the only
+    // error, the verdict rests on the assumption about the final polls, so tell the user.
     if errors.eq([&log::ErrorType::Unseen]) {
         Box::new(WithRemarks(vec![note.to_owned()], analysis))
     } else {

@@ -1,4 +1,5 @@
-//! Checks any history against a named model, such as `register`, `queue` or `list-append`.
+//! Checks a history from any source against a named model. A *model* specifies how a data type
+//! behaves. Examples are `register`, `queue` and `list-append`.
 //!
 //! The verdict depends only on whether the model could have produced the history's responses.
 //! Failure rates and latencies do not matter. [`MODELS`] lists the models, and
@@ -75,7 +76,8 @@ pub struct NamedModel {
     pub aliases: &'static [&'static str],
     /// A short description.
     pub summary: &'static str,
-    /// The model's operations, with their aliases. Empty for transactions and logs.
+    /// The operations that the model defines, with their aliases. Empty for the models of
+    /// transactions and logs.
     functions: &'static [Function],
     checker: Checker,
 }
@@ -88,25 +90,26 @@ type HistoryChecker = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 
 /// How a model checks a history.
 enum Checker {
-    /// The first function checks each object (one register, queue or the like) separately. The
-    /// second function, if any, is for weaker consistency models: it searches all objects together
-    /// for an order that need not respect real time.
+    /// Checks a history of objects, such as registers or queues. The `ObjectChecker` checks each
+    /// object separately. The optional `MultiObjectChecker` handles consistency models that are
+    /// weaker than linearizability. It searches for a single order of the operations on all
+    /// objects, and that order need not respect real time.
     Objects(ObjectChecker, Option<MultiObjectChecker>),
     /// Checks all operations together.
     EntireHistory(HistoryChecker),
-    /// Checks all transactions together. The string names the write micro-operation: `w` or
-    /// `append`.
+    /// Checks all transactions together. The string is the name of the micro-operation that writes,
+    /// either `w` or `append`.
     Transactions(&'static str, HistoryChecker),
 }
 
 /// Where a history records the key of each operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keys {
-    /// In a field of its own, such as `key`.
+    /// In a separate field, such as `key`.
     Field,
-    /// In the value: `[key value]`.
+    /// In the operation's value, which is then a `[key value]` pair.
     Value,
-    /// Nowhere: there is one object.
+    /// Nowhere, because the history has only one object.
     None,
 }
 
@@ -114,14 +117,14 @@ pub enum Keys {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CasReturns {
-    /// The value that the operation found, that is, the previous value. The operation succeeded if
-    /// this is the expected value.
+    /// The register's previous value. The operation succeeded if that value equals the expected
+    /// value.
     Found,
-    /// The value that the operation left in the register. If this differs from the requested new
-    /// value, the operation failed. Otherwise the operation is indeterminate, because the register
-    /// may already have held that value.
+    /// The value that the operation left in the register. If it differs from the requested new
+    /// value, the operation failed. If the two are equal, the outcome is unknown, because the
+    /// register may already have held that value.
     Left,
-    /// A version or other data, which is returned only on success.
+    /// A version number or other data that is returned only on success.
     Version,
 }
 
@@ -129,41 +132,42 @@ pub enum CasReturns {
 #[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct Options<'a> {
-    /// The consistency models that must all hold. The default is strict serializability for
-    /// transactions, and linearizability for objects. For sets and counters, `eventual` requires
-    /// only that the final reads are correct.
+    /// The consistency models that the history must satisfy. The default is strict serializability
+    /// for transactions, and linearizability for objects. For sets and counters, `eventual`
+    /// requires only that the final reads are correct.
     pub consistency: Vec<String>,
-    /// Whether a read of `nil` means that the register is empty. Otherwise such a read matches
-    /// every state.
+    /// Whether a read that returns `nil` means that the register is empty. If false, such a read is
+    /// legal in every state.
     pub strict_nil: bool,
     /// The initial value of each register or counter. `nil` means an empty register, or a counter at 0.
     pub initial: Value,
-    /// The sum of all balances of a bank, if it is known.
+    /// For the bank model, the sum of all balances, if it is known.
     pub total: Option<i128>,
-    /// Whether accounts of a bank may be overdrawn.
+    /// For the bank model, whether accounts may be overdrawn.
     pub overdrafts: bool,
-    /// The location of the keys. If `None`, the location is inferred from the history.
+    /// Where the history records its keys. If `None`, this is inferred from the history.
     pub keys: Option<Keys>,
-    /// Whether an increment returns the counter's total rather than its own argument. If `None`,
-    /// this is inferred from the history.
+    /// Whether an increment returns the counter's total. If false, an increment only echoes its
+    /// argument. If `None`, this is inferred from the history.
     pub increments_return_sums: Option<bool>,
-    /// The kind of value that a compare-and-set returns, if the response is neither a flag nor an
-    /// echo of the argument. If `None`, the kind is inferred from the history.
+    /// The kind of value that a compare-and-set returns. This does not apply to a response that is
+    /// a success flag or an echo of the argument. If `None`, the kind is inferred from the history.
     pub cas_returns: Option<CasReturns>,
-    /// Whether a read may return the number 1 as the text `"1"`. If this is false, such text still
-    /// counts as a number in a JSON file, provided that no client wrote a string or a list.
+    /// Whether a read may return a number as a string, such as `"1"` for 1. Even if this is false,
+    /// a JSON history is read that way as long as no client wrote a string or a list.
     pub numbers_as_text: bool,
-    /// Whether to forbid inference. If true, a history that needs an option that was not given gets
-    /// an unknown verdict.
+    /// Whether to forbid inferring options from the history. If true, the verdict is unknown
+    /// whenever a necessary option is missing.
     pub strict: bool,
-    /// Whether the results for valid keys may omit all details. This speeds up the check of a long
-    /// history.
+    /// Whether the result for a valid key may be just a verdict, without details. This speeds up
+    /// the check of a long history.
     pub verdicts_only: bool,
-    /// Called with the verdict on each key as soon as it is known, for models that have keys.
+    /// A callback that receives each key's verdict as soon as the verdict is known. Only models
+    /// with keys call it.
     pub on_key: Option<OnKey<'a>>,
-    /// Called when no anomaly has been found in a transactional history, just before a long search
-    /// for a commit order begins. A caller that times out after this point can report
-    /// [`NOT_RULED_OUT`].
+    /// A callback that runs just before a long search for a commit order of transactions. At that
+    /// point, the check has found no anomaly. If the caller times out during the search, it can
+    /// report the history as valid, with the caveat [`NOT_RULED_OUT`].
     pub on_search: Option<&'a dyn Fn()>,
 }
 
@@ -211,9 +215,9 @@ impl NamedModel {
         }
     }
 
-    /// Checks a transcript against this model, like [`check`](NamedModel::check). A transcript is
-    /// the compact form in which the reader stores a history file, and takes less memory than a
-    /// history. The remarks of the analysis list the assumptions that were made.
+    /// Checks a transcript against this model, like [`check`](NamedModel::check). A *transcript* is
+    /// a parsed history file, in a compact form that takes less memory than a `History`. The
+    /// returned analysis has a remark for each assumption that the check made.
     pub fn check_transcript(
         &self,
         transcript: &Transcript,
@@ -238,18 +242,22 @@ impl NamedModel {
             }
         }
         let questions = questions::find_questions(self, transcript, options);
-        // Each question asks what an unrecognized field means. Disable the progress callbacks if an
-        // answer could change the result. Otherwise the caller could report a premature result on a
-        // timeout.
+        // An unrecognized field can raise a *question*: does the field have a certain meaning? On a
+        // timeout, the caller reports the partial result that it got from the progress callbacks.
+        // Disable a callback if the answer to a question could overturn that result.
         let open_questions = || {
             questions
                 .iter()
                 .filter(|question| question.impact != Impact::Remark)
         };
         let options = &Options {
+            // Keep `on_key` only if, for every question, a "yes" would also make the history
+            // invalid.
             on_key: options
                 .on_key
                 .filter(|_| open_questions().all(|question| question.implies_invalid)),
+            // `on_search` lets the caller report a valid history. That is safe if the questions
+            // affect only invalid verdicts.
             on_search: options
                 .on_search
                 .filter(|_| open_questions().all(|question| question.impact == Impact::Invalid)),
@@ -259,9 +267,9 @@ impl NamedModel {
         ambiguity::withhold_if_ambiguous(analysis, questions, self, transcript, options)
     }
 
-    /// Returns the `eddy check` options that specify how a transcript is read, quoted for a shell.
-    /// The result covers the transcript's dialect, and every setting that had to be inferred
-    /// because `options` does not specify it.
+    /// Returns the `eddy check` options that specify how to read a transcript. The options are
+    /// quoted for a shell. They describe the transcript's *dialect* (the conventions of its file),
+    /// and every setting that was missing from `options` and had to be inferred.
     pub fn dialect(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<String> {
         let cli_options = self.cli_options(transcript, options).into_iter();
         cli_options.map(|cli_option| cli_option.option).collect()
@@ -288,9 +296,10 @@ impl NamedModel {
         cli_options
     }
 
-    /// Checks a transcript that may contain ties, where one operation ends at the same time as
-    /// another begins. The reader has guessed the order of tied operations. An invalid verdict
-    /// therefore stands only if the history is also invalid when they are treated as concurrent.
+    /// Checks a transcript that may contain ties. In a *tie*, one operation ends at exactly the
+    /// time when another begins, so the order of the two was guessed when the file was read. The
+    /// verdict is therefore invalid only if the history is also invalid with the tied operations
+    /// treated as concurrent.
     fn check_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let Some(line) = transcript
             .first_ambiguous_tie
@@ -298,7 +307,8 @@ impl NamedModel {
         else {
             return self.run_checker(transcript, options);
         };
-        // Do not report a key that may be invalid only because of how a tie was broken.
+        // Disable the progress callbacks. A wrong guess about a tie can make a valid key look
+        // invalid.
         let options = Options {
             on_key: None,
             on_search: None,
@@ -320,8 +330,8 @@ impl NamedModel {
     fn run_checker(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let mut notes = transcript.notes().to_vec();
         let mut unknown_response_hint = transcript.unknown_response_hint.clone();
-        // Disable `on_search` if a response could not be interpreted. Otherwise the caller could report
-        // the history as valid on a timeout.
+        // Disable `on_search` if a response could not be interpreted. After `on_search`, a caller
+        // that times out would report the history as valid.
         let options = &Options {
             on_search: options
                 .on_search
@@ -348,10 +358,10 @@ impl NamedModel {
                 &mut unknown_response_hint,
             ),
         };
-        // Operations with an uninterpreted response were checked as indeterminate, so a violation
-        // holds whatever the response means. The exception is a check that relies on the final
-        // reads. It can report a false violation if one of those reads is ignored, so its verdict
-        // becomes unknown too.
+        // If a response could not be interpreted, its operation was checked as indeterminate. A
+        // valid verdict then becomes unknown. An invalid verdict normally stands, because the
+        // violation exists whatever the response means. The exception is a check that relies on the
+        // final reads: ignoring one of those reads can cause a false violation.
         let needs_final_reads = self.name == "log"
             || (options.consistency.iter()).any(|name| consistency::is_eventual(self, name));
         let analysis = match unknown_response_hint {
@@ -415,7 +425,7 @@ const NO_REAL_TIME_NOTE: &str = "the history has completions only, so it was che
                                  entries record when operations began and ended, name these fields with --field \
                                  start=NAME and --field end=NAME or duration=NAME";
 
-/// Returns the verdict for a history with an operation that the model does not define.
+/// Returns the result for a history that contains an operation that the model does not define.
 fn unknown_operation_result(
     index: usize,
     name: &str,
@@ -434,7 +444,7 @@ fn empty_history_result() -> CheckResult {
     CheckResult::unknown("the history has no operations, so nothing was tested")
 }
 
-/// Checks all operations together.
+/// Runs `checker` on the entire history, provided that the history is well-formed and not empty.
 fn check_entire_history(
     history: &History,
     checker: HistoryChecker,
@@ -444,8 +454,8 @@ fn check_entire_history(
     if clients.peek().is_none() {
         return Box::new(empty_history_result());
     }
-    // A history that has only completions is never well-formed. It is checked anyway, without a
-    // real-time order.
+    // A history without invocations always fails the well-formedness test. Check such a history
+    // anyway, but without a real-time order.
     let has_invocations = clients.any(|operation| operation.kind == Kind::Invoke);
     if let Err(not_well_formed) = history.well_formed()
         && has_invocations

@@ -1,5 +1,5 @@
-//! Checks an object, such as a lock or a counter, with the general linearizability search, which
-//! works for any sequential model.
+//! Checks that an object, such as a lock or a counter, is linearizable. The check uses a general
+//! search that works for any sequential model.
 
 use std::fmt::Debug;
 
@@ -10,39 +10,40 @@ use crate::check::Analysis;
 use crate::check::object::{Answer, Call, Model, judge as search};
 use crate::edn::Value;
 
-/// The number of configurations (a set of linearized calls with the resulting state) that a search
-/// visits before it gives up. Exhausting this budget takes a few seconds and, with small states, a
-/// few hundred megabytes.
+/// The number of configurations that a search may visit before it gives up. A *configuration* is a
+/// set of linearized calls together with the resulting state. Exhausting this budget takes a few
+/// seconds. It also takes a few hundred megabytes of memory, assuming that states are small.
 const SEARCH_BUDGET: usize = 2_000_000;
 
-/// The budget per call for long histories. The search uses the larger of [`SEARCH_BUDGET`] and this value
-/// times the number of calls.
+/// The number of configurations that a search may visit per call in the history. The budget never
+/// falls below [`SEARCH_BUDGET`], so this value matters only for long histories.
 const SEARCH_BUDGET_PER_CALL: usize = 10;
 
-/// An explanation omits the object's possible states if their description is longer than this many
-/// characters.
+/// When a call cannot be linearized, the explanation describes the states that the object could
+/// have been in. That description is omitted if it is longer than this many characters.
 const MAX_STATES_LENGTH: usize = 200;
 
 /// A sequential model whose operations can be read from a history.
 pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
-    /// Parses an operation from its function name `f`, its argument and its result, if any. Returns
-    /// `None` if the values do not fit the operation.
+    /// Parses an operation from its function name `f`, its argument and its optional result.
+    /// Returns `None` if the argument or the result is malformed for that function.
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Self::Op>;
 
     /// Describes a state for an explanation.
     fn describe(&self, state: &Self::State) -> String;
 
-    /// Returns the cost of copying a state, in elements.
+    /// Returns the number of elements in a state, as an estimate of the cost of copying it.
     fn size(&self, _state: &Self::State) -> usize {
         1
     }
 
-    /// Splits operations into atomic steps. An `Attempt` is an operation that took effect, or may
-    /// have. By default, each operation is one step.
+    /// Splits each attempt into atomic steps, and pairs each step with its attempt. An *attempt* is
+    /// an operation that took effect or may have taken effect. By default, each attempt is one
+    /// step.
     ///
     /// # Errors
     ///
-    /// Returns an unknown verdict if the model cannot parse the value of an operation.
+    /// If the model cannot parse an operation's value, returns a result whose verdict is unknown.
     fn steps<'a>(
         &self,
         attempts: &'a [Attempt],
@@ -73,7 +74,8 @@ pub(super) fn check(model: &impl Sequential, object: &Object<'_>) -> Box<dyn Ana
     Box::new(check_attempts(model, &object.attempts(), &name))
 }
 
-/// Like `check`, but takes a list of operations. `name` names the object in explanations.
+/// Like `check`, but takes the object's operations directly. Explanations refer to the object as
+/// `name`.
 pub(super) fn check_attempts<M: Sequential>(
     model: &M,
     attempts: &[Attempt],
@@ -124,8 +126,8 @@ pub(super) fn check_steps<M: Sequential>(
             }
             if conflicting_calls.len() > 1 {
                 text += "\nThese operations contradict each other, whatever others did:";
-                // If there are too many calls, list the latest ones, which are closest to the call
-                // that could not be linearized.
+                // If the list is too long, show only the latest calls. They are the closest to the
+                // call that could not be linearized.
                 let omitted_count = conflicting_calls
                     .len()
                     .saturating_sub(MAX_LISTED_OPERATIONS);

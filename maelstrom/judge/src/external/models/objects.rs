@@ -1,9 +1,10 @@
-//! Groups the operations of a history file by object, such as a lock, a queue or one of many
-//! registers.
+//! Groups the operations of a history file by the object that they act on. An object is, for
+//! example, a lock, a queue or one of many registers.
 //!
-//! A *transcript* is the parsed file, and a `Cell` is a compact handle for one of its values. A
-//! *function* is an operation of the model, such as `read`. A `Call` is one operation of the
-//! history in canonical form, which is independent of the file's format.
+//! A *transcript* is the parsed file, and a `Cell` is a compact handle for one of the transcript's
+//! values. A *function* is a kind of operation that the model defines, such as `read`. A `Call` is
+//! one operation of the history in *canonical form*, a representation that is the same for all file
+//! formats.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -21,35 +22,37 @@ use crate::edn::{Cell, Value};
 use crate::external::reader::{CliOption, Entry, Field, Transcript, option};
 use crate::history::{History, Kind, Operation, Process};
 
-/// The objects of a file.
+/// All objects in a history file, with the calls on each object.
 pub(super) struct Objects<'t> {
     pub transcript: Cow<'t, Transcript>,
     pub functions: &'static [Function],
     /// The key and the calls of each object, in order of appearance. A file without keys has a
     /// single object.
     calls: Vec<(Cell, Vec<Call>)>,
-    /// Notes that tell the user about each assumption and how to override it.
+    /// Notes for the user. Each note states an assumption about the file, and how to override that
+    /// assumption.
     pub notes: Vec<String>,
-    /// The command-line options that reproduce the inferred settings. Some options are collected
-    /// only if [`Options::strict`] is set.
+    /// The command-line options that would state the inferred settings explicitly. The list is
+    /// complete only if [`Options::strict`] is set.
     pub cli_options: Vec<CliOption>,
-    /// A message that asks the user to define an unrecognized response, and suggests options for
-    /// doing so.
+    /// A message that asks the user what an unrecognized response means, and suggests command-line
+    /// options for declaring the meaning. `None` if all responses were recognized.
     pub unknown_response_hint: Option<String>,
-    /// The location of the keys.
+    /// Where the file records the key of each operation.
     pub keys: Keys,
-    /// The history index of the first operation that lacks a key although the file has keys. Such
-    /// operations belong to no object.
+    /// In a file with keys, the history index of the first operation that has no key. Such an
+    /// operation belongs to no object.
     pub first_keyless_operation: Option<usize>,
-    /// Whether the file explicitly marks reads that found nothing.
+    /// Whether the file has an explicit "not found" response for reads.
     pub has_explicit_not_found: bool,
 }
 
-/// The operations of a file: each invocation paired with its completion and resolved to a function
-/// of the model.
+/// The operations of a file. Each operation pairs an invocation with its completion, and is matched
+/// to a function of the model.
 pub(super) struct PairedOperations {
     pub functions: &'static [Function],
-    /// For each operation, the positions of its two entries and the index of its function.
+    /// For each operation, the transcript positions of its invocation and completion, and the index
+    /// of its function in `functions`.
     operations: Vec<([u32; 2], u8)>,
     /// The `--operation` options that map the file's operation names to the model's functions.
     cli_options: Vec<CliOption>,
@@ -61,15 +64,16 @@ pub(super) struct OperationPair<'t> {
     /// The index of the function in the model's list of functions.
     pub function: usize,
     pub role: Role,
-    /// The positions of the invocation and the completion. They are equal if there is no completion.
+    /// The positions of the invocation and the completion in the transcript. If there is no
+    /// completion, both positions refer to the invocation.
     pub positions: [u32; 2],
     pub invocation: &'t Entry,
     pub completion: &'t Entry,
 }
 
 impl OperationPair<'_> {
-    /// Returns the value of the invocation's field with this meaning, falling back to the
-    /// completion's.
+    /// Returns the value of `field` in the invocation. If the invocation lacks that field, returns
+    /// its value in the completion.
     pub fn field_value(&self, field: Field, transcript: &Transcript) -> Cell {
         match transcript.field_value(self.invocation, field) {
             Cell::ABSENT => transcript.field_value(self.completion, field),
@@ -77,8 +81,8 @@ impl OperationPair<'_> {
         }
     }
 
-    /// Returns whether the file records a single value for the whole operation, and that value is
-    /// the response rather than the argument.
+    /// Returns whether the operation's only value is its response. Some files record just one value
+    /// per operation, which can be either the argument or the response.
     pub fn is_value_a_response(&self, transcript: &Transcript) -> bool {
         let is_flag = || {
             let value = transcript.cells.value(self.invocation.value);
@@ -95,8 +99,9 @@ impl PairedOperations {
         transcript: &Transcript,
         model: &NamedModel,
     ) -> Result<PairedOperations, Box<dyn Analysis>> {
+        // For each invocation, `counterparts` holds the position of its completion.
         let (counterparts, is_well_formed) = transcript.pairs();
-        // A cache of the model's function for each interned operation name.
+        // Maps the ID of each interned operation name to the index of the model's function.
         let mut function_cache: Vec<Option<u8>> = Vec::new();
         let mut function = |entry: &Entry| {
             let name = entry.function as usize;
@@ -211,8 +216,8 @@ impl<'t> Objects<'t> {
             conventions: &conventions,
         };
         let (mut calls, mut first_keyless_operation) = (Vec::new(), None);
-        // The objects with a composite key. One part of such a key is in a field, and the other
-        // part is in the value.
+        // The index and key of each object whose key is composite. A composite key has an outer
+        // part in a separate field, and an inner part in the operation's value.
         let mut objects_with_composite_keys = Vec::new();
         let (mut index_by_cell, mut index_by_value) = (HashMap::default(), BTreeMap::new());
         for pair in paired_operations.pairs(&transcript) {
@@ -233,7 +238,8 @@ impl<'t> Objects<'t> {
                 continue;
             }
             let index = match transcript.cells.as_seq(key) {
-                // Look up a list by value, because equal lists may be in different cells.
+                // The key is a list. Look it up by value, because equal lists may be in different
+                // cells.
                 Some(_) => index_by_value
                     .entry(transcript.cells.value(key))
                     .or_insert(next),
@@ -283,12 +289,14 @@ impl Object<'_> {
         (!self.key.is_absent()).then(|| self.objects.transcript.cells.value(self.key))
     }
 
-    /// Returns the role of a call's function.
+    /// Returns the role of a call's function, which determines how to interpret the argument and
+    /// the response.
     pub fn role(&self, call: &Call) -> Role {
         self.objects.functions[usize::from(call.function)].role
     }
 
-    /// Returns the operations that took effect or may have, in invocation order.
+    /// Returns the object's *attempts* in invocation order. An attempt is an operation that
+    /// succeeded or whose outcome is unknown.
     pub fn attempts(&self) -> Vec<Attempt> {
         let Objects {
             transcript,
@@ -323,8 +331,8 @@ impl Object<'_> {
         self.history_with_mapped_values(|value| value)
     }
 
-    /// Returns all operations on the object in canonical form, with each value mapped by
-    /// `map_value`.
+    /// Returns all operations on the object in canonical form, and applies `map_value` to each
+    /// operation's value.
     pub fn history_with_mapped_values(&self, map_value: impl Fn(Value) -> Value) -> History {
         let (transcript, functions) = (&self.objects.transcript, self.objects.functions);
         let mut entries = Vec::with_capacity(2 * self.calls.len());

@@ -1,5 +1,6 @@
-//! Defines `Function`, an operation of a model such as `read` or `write`, and `Attempt`, a call to
-//! such a function in a history.
+//! Defines `Function` and `Attempt`. A *model* is the specification of a data type, such as a
+//! register or a queue. A `Function` is something that the model offers, such as `read` or `write`.
+//! An `Attempt` is one call to such a function in a history.
 
 use crate::edn::{Value, normalize_name};
 use crate::history::Process;
@@ -9,9 +10,10 @@ use crate::history::Process;
 pub struct Function {
     /// The canonical name, which the checkers use.
     pub name: &'static str,
-    /// How its argument and response are interpreted.
+    /// How the function's argument and response are interpreted.
     pub role: Role,
-    /// A space-separated list of aliases, in lowercase and without hyphens.
+    /// Other names for the function, separated by spaces. Each alias is lowercase and has no
+    /// hyphens.
     pub aliases: &'static str,
 }
 
@@ -23,25 +25,26 @@ impl Function {
     }
 }
 
-/// How the argument and the response of an operation are interpreted.
+/// How the argument and the response of a function are interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// An operation without an argument, of which only the response matters. This includes reads,
-    /// and also removals such as `dequeue`.
+    /// A function that takes no argument, so only its response matters. Reads are queries, and so
+    /// are removals such as `dequeue`.
     Query,
     /// An update, such as a write or an enqueue. The argument matters, and the response indicates
     /// only success or failure.
     Update,
     /// A compare-and-set. The argument is the expected value and the new value.
     Cas,
-    /// An acquisition or release of a lock. This is like `Update`, but the only possible argument
-    /// is the lock's name.
+    /// An acquisition or release of a lock. This is like `Update`, except that the argument, if
+    /// there is one, is the lock's name.
     Lock,
     /// An increment. The argument is the delta, and the response may be the counter's total.
     Increment,
 }
 
-/// Returns the index of the function with this name or alias.
+/// Returns the index of the function whose name or alias is `f`. Ignores case and punctuation in
+/// `f`.
 pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
     let normalized_name = normalize_name(f);
     functions.iter().position(|function| {
@@ -53,7 +56,8 @@ pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
     })
 }
 
-/// An operation that took effect, or may have.
+/// An operation in a history that either took effect or is *indeterminate* (may or may not have
+/// taken effect).
 #[derive(Clone, Debug)]
 pub(super) struct Attempt {
     /// The canonical name of the function.
@@ -70,10 +74,10 @@ pub(super) struct Attempt {
     pub returned: usize,
 }
 
-/// The maximum length of a value in an explanation, in characters.
+/// The explanation of an anomaly shows at most this many characters of a value.
 const MAX_VALUE_LENGTH: usize = 120;
 
-/// Truncates a text to the maximum length for an explanation.
+/// Truncates `text` to `MAX_VALUE_LENGTH` characters, and appends an ellipsis if anything was cut.
 pub(super) fn truncate_for_display(mut text: String) -> String {
     if let Some((end, _)) = text.char_indices().nth(MAX_VALUE_LENGTH) {
         text.truncate(end);
@@ -83,7 +87,9 @@ pub(super) fn truncate_for_display(mut text: String) -> String {
 }
 
 impl Attempt {
-    /// Formats the operation for an explanation: `process 2: dequeue 5 (from operation 3 to 8)`.
+    /// Formats the operation for the explanation of an anomaly, as in
+    /// `process 2: dequeue 5 (from operation 3 to 8)`. The numbers 3 and 8 are the history indices
+    /// of the invocation and the completion.
     pub fn describe(&self) -> String {
         let response = self.result.as_ref().filter(|result| !result.is_nil());
         let value = truncate_for_display(match response.unwrap_or(&self.argument) {

@@ -1,9 +1,12 @@
-//! Finds fields of a history file whose names are unrecognized, but which seem to hold keys,
+//! Examines the unrecognized fields in a history file, and finds those that seem to hold keys,
 //! outcomes or values. This is the last step in inferring the file's format.
 //!
-//! No meaning is assumed for such a field. Instead, the field raises a `Question`, which module
-//! [`ambiguity`](super::ambiguity) shows to the user if the verdict depends on the field's meaning.
-//! This module runs no checker.
+//! Such a field is not assumed to have the suspected meaning. Instead, this module creates a
+//! `Question` about the field. Module [`ambiguity`](super::ambiguity) shows the question to the
+//! user if the verdict depends on the field's meaning. This module itself runs no checker.
+//!
+//! A `Transcript` holds the parsed entries of the file, and a `Cell` is one parsed value. An
+//! operation's *answer* is the response that its client received.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +20,8 @@ use crate::edn::Cell;
 use crate::external::reader::{AnswerKind, Entry, Field, Transcript, option};
 use crate::history::Kind;
 
-/// A field can be a status only if it has at most this many distinct words.
+/// A *status* field gives each operation's outcome as a word, such as `ok` or `timeout`. A field
+/// can be a status field only if it holds at most this many distinct words.
 const MAX_STATUS_WORDS: usize = 8;
 
 /// A history with at most this many operations could plausibly use a different key for each one.
@@ -27,9 +31,9 @@ const MAX_SHORT_HISTORY_OPERATIONS: usize = 8;
 #[derive(Clone, Copy)]
 pub(super) struct CandidateMeaning {
     pub field: Field,
-    /// The name of the meaning in `--field`.
+    /// The name of this meaning in the command-line option `--field`.
     option: &'static str,
-    /// A description of the meaning, which continues the sentence "if the field x".
+    /// The phrase that follows "if the field x" in a message, such as "is a key".
     pub description: &'static str,
 }
 
@@ -58,11 +62,12 @@ const AS_KEY: CandidateMeaning = meaning(Field::Key, "key", "is a key");
 /// The verdicts that could change if a field turns out to have the suspected meaning.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Impact {
-    /// Both a valid and an invalid verdict could change.
+    /// The verdict could change, whether it is valid or invalid.
     Any,
-    /// Only an invalid verdict is called into question.
+    /// An invalid verdict could change, but a valid verdict stands.
     Invalid,
-    /// The verdict stands. If it is invalid, the question is added as a remark.
+    /// Every verdict stands. If the verdict is invalid, the question is still shown, but only as a
+    /// remark.
     Remark,
 }
 
@@ -72,20 +77,23 @@ pub(super) struct Question {
     pub name: u32,
     pub meaning: CandidateMeaning,
     pub impact: Impact,
-    /// The options that give the field this meaning.
+    /// The command-line options with which the user can give the field this meaning.
     pub suggested_options: String,
-    /// The location of the keys if the field has this meaning.
+    /// Where each operation's key is stored (in a field, in the value, or nowhere), assuming that
+    /// the field has this meaning. `None` leaves the location to be inferred.
     pub keys: Option<Keys>,
-    /// Whether the history is certainly invalid if the field has this meaning.
+    /// Whether giving the field this meaning is certain to make the history invalid.
     pub implies_invalid: bool,
 }
 
-/// Returns the questions that the unknown fields of a transcript raise.
+/// Returns the questions about a transcript's unknown fields, at most one per field.
 pub(super) fn find_questions(
     model: &NamedModel,
     transcript: &Transcript,
     options: &Options<'_>,
 ) -> Vec<Question> {
+    // `Other` is a field with an unknown meaning. A `Label` is a field such as `name` or `topic`,
+    // which may be a key.
     if !transcript.has_any_field(&[Field::Other, Field::Label])
         || transcript.fatal_problem.is_some()
     {
@@ -118,7 +126,7 @@ pub(super) fn find_questions(
 struct UnknownField<'t> {
     model: &'t NamedModel,
     transcript: &'t Transcript,
-    /// For each invocation the position of its completion, and vice versa.
+    /// Maps the position of each invocation to the position of its completion, and vice versa.
     counterparts: &'t [u32],
     /// The interned name of the field.
     name: u32,
@@ -140,8 +148,8 @@ impl<'t> UnknownField<'t> {
             let may_be_key = is_in_every_invocation && options.keys != Some(Keys::None);
             Some((AS_KEY, may_be_key.then(|| self.impact_as_key())??))
         };
-        // Jepsen's histories record the outcome in `:type`, so a second outcome field produces only
-        // a remark.
+        // A Jepsen history already records each outcome in `:type`. Another field that looks like
+        // an outcome therefore gets only a remark.
         let outcome_impact = |impact| {
             if self.transcript.is_jepsen_format() {
                 Impact::Remark
@@ -188,8 +196,9 @@ impl<'t> UnknownField<'t> {
         }
     }
 
-    /// Returns the question that the field raises. The closure `objects` groups the history by
-    /// object, ignoring this field.
+    /// Returns the question about this field, if there is one. The closure `objects` splits the
+    /// history by *object* (such as a register or a queue), using only the keys that are already
+    /// known.
     fn question(
         &self,
         options: &Options<'_>,
@@ -208,6 +217,8 @@ impl<'t> UnknownField<'t> {
         if meaning.field != Field::Key {
             return Some(question);
         }
+        // Assume that the field is part of the key, and look for a *cross-key read*: a read of a
+        // value that was never written under the read's own key. Such a read is always invalid.
         if let Checker::Transactions(write_name, _) = self.model.checker {
             question.implies_invalid = key_evidence::has_cross_key_read_in_transactions(
                 self.transcript,
@@ -243,9 +254,9 @@ impl<'t> UnknownField<'t> {
         Some(question)
     }
 
-    /// Returns whether the field could be a success flag: it is false for some update, but never
-    /// for a read. A flag that would mark reads as failed is not considered, because nearly any
-    /// history becomes valid once its reads are dropped.
+    /// Returns whether the field could be a success flag. Such a flag must be false for at least
+    /// one update, and must never be false for a read. A flag that marks reads as failed would
+    /// remove them from the check, and nearly any history is valid without its reads.
     fn may_mark_rejections(&self) -> bool {
         let rejected_operations = || {
             self.ok_operations()
@@ -256,7 +267,8 @@ impl<'t> UnknownField<'t> {
                 .all(|(_, completion)| self.role(completion) != Some(Role::Query))
     }
 
-    /// Returns whether no operation has a value, although the model's operations need one.
+    /// Returns whether all values are missing: no operation has a value, although the model needs
+    /// values. Only a lock model needs no values.
     fn lacks_all_values(&self) -> bool {
         let mut functions = self.model.functions.iter();
         let mut entries = self
@@ -266,18 +278,21 @@ impl<'t> UnknownField<'t> {
             && entries.all(|entry| entry.value.is_nil_or_absent())
     }
 
-    /// Returns whether the field may hold the responses. For that, at least one read must have the
-    /// field, and no completion that has the field may have another response.
+    /// Returns whether the field may hold the operations' answers. At least one read must have the
+    /// field, and a completion that has the field must not have an answer elsewhere.
     fn may_hold_responses(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
         let lacks_response = |(invocation, completion): (&Entry, &Entry)| {
+            // `has_single_value` means that the file has one entry and one value for the whole
+            // operation. That value could be either the argument or the answer.
             if !completion.has_single_value {
                 !self.is_set_in(invocation)
                     && (completion.value.is_nil_or_absent()
                         || cells.are_equal(completion.value, invocation.value))
             } else if length(completion.value).is_some() {
-                // The value lists the steps of a transaction, and the field may list their results.
+                // The value lists the micro-operations of a transaction. If the field is a list of
+                // the same length, it may hold their results.
                 length(completion.value) == length(self.value_in(completion))
             } else {
                 completion.value.is_nil_or_absent()
@@ -292,8 +307,8 @@ impl<'t> UnknownField<'t> {
                 .any(|(_, completion)| self.role(completion).is_none_or(|role| role == Role::Query))
     }
 
-    /// Returns whether the field holds only a few distinct words, one of which is a known rejection
-    /// or timeout.
+    /// Returns whether the field looks like a status field. It must hold only a few distinct words,
+    /// and at least one of them must be a known word for a failure or a timeout.
     fn holds_outcomes(&self) -> bool {
         let (cells, mut words) = (&self.transcript.cells, BTreeSet::new());
         let is_word = |cell: Cell| {
@@ -319,8 +334,9 @@ impl<'t> UnknownField<'t> {
             .find_map(|field| self.transcript.field_name_for(first, field))
     }
 
-    /// Returns whether each client's values increase, like sequence numbers or clocks. At least two
-    /// increases are required, because one can happen by chance.
+    /// Returns whether the field's value increases from each of a client's operations to the next,
+    /// like a sequence number or a clock. At least two increases are required, because a single
+    /// increase can happen by chance.
     fn is_sequence_number(&self) -> bool {
         let (mut latest_by_client, mut increase_count) = (BTreeMap::new(), 0);
         let is_ascending = self.operations().all(|(invocation, _)| {
@@ -335,9 +351,11 @@ impl<'t> UnknownField<'t> {
     }
 
     /// Returns the verdicts that could change if the field is a key, or `None` if the field does
-    /// not look like a key. A field looks like a key if its values vary and repeat. Strings that
-    /// never repeat are more likely to be request IDs, so they only get a remark, and only in a
-    /// short history.
+    /// not look like a key.
+    ///
+    /// A field looks like a key if it has several distinct values and some value occurs more than
+    /// once. Strings that never repeat are more likely to be request IDs. For a field of such
+    /// strings, the result is `Impact::Remark` in a short history, and `None` in a longer one.
     fn impact_as_key(&self) -> Option<Impact> {
         let values = || {
             self.operations()
@@ -366,9 +384,9 @@ impl<'t> UnknownField<'t> {
         if !has_varying_values || !self.has_repeated_values() {
             return (has_varying_values && are_few_names()).then_some(Impact::Remark);
         }
-        // Transactions have their own keys, and increasing numbers are usually sequence numbers. In
-        // both cases the field is unlikely to be a key, so ask about it only if the history is
-        // invalid.
+        // The field is unlikely to be a key if the operations are transactions, because their
+        // micro-operations already have keys. The same is true if the field looks like a sequence
+        // number. In both cases, ask about the field only if the history is invalid.
         let is_unlikely_key =
             matches!(self.model.checker, Checker::Transactions(..)) || self.is_sequence_number();
         Some(if is_unlikely_key {
@@ -378,7 +396,8 @@ impl<'t> UnknownField<'t> {
         })
     }
 
-    /// Returns the role of an entry's function, or `None` for transactions and logs.
+    /// Returns the role of an entry's function, such as `Query` for a read. Returns `None` if the
+    /// model does not list the function, as with the models for transactions and logs.
     fn role(&self, entry: &Entry) -> Option<Role> {
         let functions = self.model.functions;
         Some(
@@ -403,8 +422,8 @@ impl<'t> UnknownField<'t> {
         self.transcript.field_value_by_name(entry, self.name)
     }
 
-    /// Returns the invocation and the completion of each client operation. If one of the two is
-    /// missing, the other takes its place.
+    /// Returns an `(invocation, completion)` pair for each client operation. If an operation has
+    /// only one entry, that entry serves as both.
     fn operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         let entries = &self.transcript.entries;
         let pairs = entries.iter().zip(self.counterparts).enumerate();

@@ -1,19 +1,25 @@
-//! Finds violations in a queue to which each element is added only once. Each violation involves
-//! two elements (Henzinger, Sezgin and Vafeiadis, "Aspect-oriented linearizability proofs", 2013).
+//! Finds violations of FIFO order in the history of a queue. This module assumes that no element is
+//! enqueued twice. Every violation then involves just two elements (Henzinger, Sezgin and
+//! Vafeiadis, "Aspect-oriented linearizability proofs", 2013).
+//!
+//! Times are history indices. An element is certainly in the queue from `present_from` (its enqueue
+//! completes) to `present_until` (its dequeue is invoked). It is certainly gone at `absent_from`
+//! (its dequeue completes).
 
 use super::check_result::CheckResult;
 use super::elements::{Element, violation_with_proof};
 
-/// Returns a function that computes the time by which an element must be dequeued to preserve FIFO
-/// order. This deadline is the earliest time at which an element that was enqueued later has
-/// certainly been dequeued. Times are history indices, and `usize::MAX` means no deadline.
+/// Returns a function that computes an element's dequeue deadline. `usize::MAX` means no deadline.
+///
+/// In FIFO order, an element must leave the queue before every element that was enqueued after it.
+/// Its deadline is therefore the earliest `absent_from` of those later elements.
 pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
     let lifetimes = elements
         .iter()
         .map(|element| (element.addition.invoked, element.absent_from()));
     let mut lifetimes: Vec<(usize, usize)> = lifetimes.collect();
     lifetimes.sort();
-    // Replace each removal time with the earliest one among this and all later elements.
+    // Replace each element's removal time with the minimum over that element and all later ones.
     for i in (1..lifetimes.len()).rev() {
         lifetimes[i - 1].1 = lifetimes[i - 1].1.min(lifetimes[i].1);
     }
@@ -26,15 +32,16 @@ pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>
     }
 }
 
-/// Finds two elements that were dequeued in the reverse of their enqueue order, or of which only
-/// the later one was dequeued.
+/// Finds an element that overtook an earlier one. The earlier element was either dequeued too late
+/// or never dequeued.
 pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
     let (mut by_enqueue_end, mut by_enqueue_start): (Vec<_>, Vec<_>) =
         (elements.to_vec(), elements.to_vec());
     by_enqueue_end.sort_by_key(Element::present_from);
     by_enqueue_start.sort_by_key(|element| element.addition.invoked);
     let mut by_enqueue_end = by_enqueue_end.into_iter().peekable();
-    // Of the elements that were certainly enqueued before `later`, the one that stayed longest.
+    // Among the elements that were certainly enqueued before `later`, this is the last to leave the
+    // queue.
     let mut last_removed: Option<Element<'_>> = None;
     for later in by_enqueue_start {
         let enqueue_start = later.addition.invoked;

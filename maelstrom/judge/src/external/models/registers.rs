@@ -1,5 +1,5 @@
-//! Checks registers. If a history is invalid, but would be valid if the register had started with
-//! some value, the result suggests the `--initial` option.
+//! Checks registers. By default, a register starts out empty. If a history is valid only with a
+//! different initial value, the result suggests passing that value to `--initial`.
 
 use foldhash::{HashMap, HashSet};
 
@@ -17,7 +17,10 @@ use crate::history::{History, Kind};
 
 /// Checks the history of one register.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
+    // With `strict_nil`, a read of `nil` means that the register was empty. Without it, such a read
+    // is valid in every state.
     let strict_nil = settings.strict_nil || object.objects.has_explicit_not_found;
+    // If the caller needs no details about valid registers, try the fast path first.
     if settings.verdicts_only
         && settings.initial.is_nil()
         && is_certainly_linearizable(object, strict_nil)
@@ -40,7 +43,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
             cas.describe()
         )));
     }
-    // The checker expects a key-value store, so add the register's key to each value.
+    // The linearizability checker expects the history of a key-value store, so turn each value into
+    // a `[key value]` pair.
     let key = object.key().unwrap_or_else(|| Value::keyword("register"));
     let history = object.history_with_mapped_values(|value| Value::vector([key.clone(), value]));
     let analysis = check_with_initial(&history, strict_nil, settings.initial.clone());
@@ -60,8 +64,9 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(WithRemarks(vec![note], Box::new(analysis)))
 }
 
-/// Searches for a valid order of the operations on all registers. The order need not respect real
-/// time.
+/// Checks whether the operations on all registers fit into one sequence that explains every result.
+/// The sequence need not respect real time. `order` says whether it must preserve the order of each
+/// process's operations.
 pub(super) fn check_without_real_time(
     objects: &Objects<'_>,
     settings: &Settings,
@@ -83,7 +88,8 @@ fn check_with_initial(history: &History, strict_nil: bool, initial: Value) -> Li
     linearizable::check_keyed_history(history, &options)
 }
 
-/// Returns the first value that was observed before any operation had begun to write it.
+/// Returns the first value that was observed too early: a read or a successful `cas` saw the value
+/// before any operation had started to write it. Such a value may be the register's initial value.
 fn first_unwritten_value(history: &History) -> Option<Value> {
     let mut written_values = HashSet::default();
     for operation in history.iter() {
@@ -105,12 +111,16 @@ fn first_unwritten_value(history: &History) -> Option<Value> {
     None
 }
 
-/// Returns `true` if the register is certainly linearizable, and `false` if the full check is
-/// needed. This fast path works directly on the transcript's compact values (cells), without
-/// building a `History`. Most registers in a long history need no other check.
+/// The fast path. Returns `true` if the register is certainly linearizable, and `false` if the full
+/// check is needed. Most registers in a long history need only the fast path.
+///
+/// This function builds no `History`. It works directly on the parsed file (the *transcript*),
+/// which stores each value in a compact form called a *cell*.
 fn is_certainly_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let cells = &object.objects.transcript.cells;
     let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);
+    // Maps each distinct value to a small integer, its *symbol*. Returns `None` for a list, which
+    // needs the full check.
     let mut symbol = |value: Cell| {
         let next = symbols.len() as Symbol;
         let is_scalar = cells.as_seq(value).is_none();
@@ -119,6 +129,8 @@ fn is_certainly_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let mut calls = Vec::with_capacity(object.calls.len());
     for call in object.calls {
         let is_answered = call.outcome == Kind::Ok;
+        // A read says nothing about the state if it got no response, or if it returned `nil` and
+        // `strict_nil` is off.
         let is_unconstrained = !is_answered || (call.result.is_nil_or_absent() && !strict_nil);
         let op = match (object.role(call), cells.as_seq(call.argument)) {
             _ if call.outcome == Kind::Fail => continue,

@@ -1,10 +1,13 @@
-//! Searches for a valid order of the operations on all objects. Unlike a linearization, the order
-//! need not respect real time.
+//! Checks sequential consistency or serializability by searching for a valid order of a history's
+//! operations. Unlike a linearization, the order need not respect real time.
 //!
-//! Sequential consistency is not a local property: each object can have a valid order while the
-//! whole history has none. The search is depth first, and tries operations in completion order. It
-//! *places* one operation at a time, that is, appends the operation to the order. It visits each
-//! combination of placed operations and object states only once.
+//! One order must cover all objects (such as registers or queues), because sequential consistency
+//! is not a local property. Each object on its own can have a valid order even if the whole history
+//! has none.
+//!
+//! The search is depth-first. It *places* one operation at a time by appending the operation to the
+//! order. Operations that completed earlier are tried first. The search never continues twice from
+//! the same set of placed operations with the same object states.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, Hash};
@@ -18,31 +21,37 @@ use super::objects::Objects;
 use super::operations::{Attempt, truncate_for_display};
 use crate::check::Verdict;
 
-/// The work budget of a search. A unit of work is considering one operation, or copying one element
-/// of a state. Exhausting it takes a few seconds and a few hundred megabytes.
+/// The work budget of a search. Considering one operation costs one unit, and so does copying one
+/// element of an object's state. A search that uses the whole budget takes a few seconds and a few
+/// hundred megabytes.
 const SEARCH_BUDGET: usize = 10_000_000;
 
-/// The additional budget for each `Step` in the history. It ensures that a long, conflict-free
-/// history can be searched to the end.
+/// The additional budget for each `Step` in the history. It ensures that the search can finish a
+/// long history if little backtracking is needed.
 const SEARCH_BUDGET_PER_STEP: usize = 20;
 
 /// The constraint on the order of operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
-    /// The operations of each process (session) must stay in order, as in sequential consistency.
+    /// Each session (the operations of one process) must keep its order, as in sequential
+    /// consistency.
     Sessions,
     /// No constraint, as in serializability.
     Any,
 }
 
-/// One atomic step of an operation. Only a queue's `drain` operation has several steps.
+/// One atomic step of an operation. A queue's `drain` operation consists of several steps, and
+/// every other operation is a single step.
 struct Step<'a, Op> {
     object: usize,
+    /// The step as the model represents it.
     op: Op,
+    /// The operation in the history that the step belongs to.
     attempt: &'a Attempt,
 }
 
-/// Decides whether the operations on all objects have a single order that explains every response.
+/// Checks whether all operations on all objects can be put into one order in which every response
+/// is correct according to `model`.
 pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Order) -> CheckResult {
     let attempts: Vec<Vec<Attempt>> = (0..objects.len())
         .map(|object| objects.get(object).attempts())
@@ -54,6 +63,7 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
             Err(unknown) => return unknown,
         };
         let object_steps = object_steps.into_iter();
+        // Drop the reads that got no response, because they neither change nor reveal the state.
         let object_steps =
             object_steps.filter(|(op, attempt)| attempt.result.is_some() || !model.is_read(op));
         steps.extend(object_steps.map(|(op, attempt)| Step {
@@ -74,6 +84,8 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
             Verdict::Unknown => undecided_result = undecided_result.or(Some(result)),
         }
     }
+    // Without session constraints, the objects are independent, so a combined search would add
+    // nothing.
     if order == Order::Any || objects.len() == 1 {
         return undecided_result.unwrap_or_default();
     }
@@ -82,7 +94,8 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
     Search::new(model, &steps, order).run(objects, &mut remaining_budget)
 }
 
-/// A candidate for the next step in the order, with the index of the resulting state.
+/// A candidate for the next step, with the state that its object has after the step. The fields are
+/// indices into `Search::steps` and `Search::states`.
 #[derive(Clone, Copy)]
 struct Move {
     step: usize,
@@ -92,9 +105,10 @@ struct Move {
 /// A step that has been placed.
 struct PlacedStep {
     step: usize,
-    /// The index of its object's state before the step.
+    /// The index of the state that the step's object had before the step.
     previous_state: usize,
-    /// The untried moves for this position, with the most likely move last.
+    /// The other moves that could take this step's place and have not been tried yet. They are
+    /// tried from last to first.
     alternatives: Vec<Move>,
 }
 
@@ -102,34 +116,36 @@ struct Search<'a, M: Sequential> {
     model: &'a M,
     steps: &'a [Step<'a, M::Op>],
     order: Order,
-    /// For each step, the next steps of the same session, which can be placed only after it. An
-    /// indeterminate step (one without a response) has no successors, because it may take effect at
-    /// any later time.
+    /// For each step, the steps of the same session that directly follow it. They can be placed
+    /// only after that step. An *indeterminate* step (one without a response) has no successors,
+    /// because it may take effect at any later time.
     successors: Vec<Vec<usize>>,
-    /// The unplaced steps that have no unplaced predecessor, as pairs of completion time and step
-    /// index.
+    /// The steps that are *ready*: they are not placed yet, but all their predecessors are. Each
+    /// entry is a pair of the step's completion time and its index.
     ready_steps: BTreeSet<(usize, usize)>,
     /// The number of steps that got a response and are not placed yet. The search succeeds when
     /// this reaches 0, because indeterminate steps need not be placed.
     unplaced_count: usize,
     /// The placed steps, in order.
     path: Vec<PlacedStep>,
-    /// Every state seen so far. `state_indices` maps each state back to its index.
+    /// Every object state seen so far. `state_indices` maps each state back to its index.
     states: Vec<M::State>,
     state_indices: BTreeMap<M::State, usize>,
-    /// The index of each object's current state. An object without an entry is in the initial
-    /// state, which has index 0.
+    /// Maps each object to the index of its current state. An object without an entry is in the
+    /// initial state, which has index 0.
     current_states: BTreeMap<usize, usize>,
-    /// A hash of the placed steps and the current states. At 128 bits, collisions can be ignored.
+    /// A hash of the set of placed steps and of the current states. The hash has 128 bits, so
+    /// collisions are negligible.
     fingerprint: u128,
     visited_fingerprints: HashSet<u128>,
 }
 
-/// A point at which no further step could be placed. The search reports the dead end with the
-/// lowest `unplaced_count`.
+/// A point in the search at which no further step could be placed. If the search fails, it reports
+/// the deepest dead end, which is the one with the lowest `unplaced_count`.
 struct DeadEnd {
     unplaced_count: usize,
-    /// The steps that were ready, each with the index of its object's state.
+    /// The steps that were ready but could not be placed. These steps never ran, so each `Move`
+    /// holds the state that the object had at the dead end.
     blocked_moves: Vec<Move>,
 }
 
@@ -139,6 +155,7 @@ impl<'a, M: Sequential> Search<'a, M> {
         let (mut successors, mut ready_steps) = (vec![Vec::new(); steps.len()], BTreeSet::new());
         let mut latest_step_by_session: BTreeMap<_, usize> = BTreeMap::new();
         for (step, Step { attempt, .. }) in steps.iter().enumerate() {
+            // With `Order::Any`, the invocation index makes each operation a session of its own.
             let session = (
                 attempt.process,
                 (order == Order::Any).then_some(attempt.invoked),
@@ -202,16 +219,17 @@ impl<'a, M: Sequential> Search<'a, M> {
         CheckResult::default()
     }
 
+    /// Returns the index of the current state of the step's object.
     fn state_of(&self, step: usize) -> usize {
         let state_index = self.current_states.get(&self.steps[step].object);
         state_index.copied().unwrap_or(0)
     }
 
-    /// Returns the moves that can come next. The most likely move, whose step completed first,
-    /// comes last.
+    /// Returns the moves that can come next. The move whose step completed earliest is the most
+    /// promising. It is last in the list, so that the caller pops it first.
     fn possible_moves(&mut self, budget: &mut usize) -> Vec<Move> {
-        // A read that matches the current state has no effect, and placing it can only unblock
-        // other steps. Place such a read immediately, without trying alternatives.
+        // If a read's result matches the current state, return that read as the only move. A read
+        // does not change the state, so placing it now cannot rule out any other step.
         let (reads, updates): (Vec<usize>, Vec<usize>) = (self.ready_steps.iter().rev())
             .map(|(_, step)| *step)
             .partition(|step| self.model.is_read(&self.steps[*step].op));
@@ -253,7 +271,8 @@ impl<'a, M: Sequential> Search<'a, M> {
         self.unplaced_count += usize::from(self.steps[placed_step.step].attempt.result.is_some());
     }
 
-    /// Switches a step between placed and unplaced, and sets the state of the step's object.
+    /// Places an unplaced step, or reverts a placed step. Makes `state` the current state of the
+    /// step's object, and updates `ready_steps` and `fingerprint`.
     fn toggle_step(&mut self, step: usize, state: usize) {
         for &step in self.successors[step].iter().chain([&step]) {
             let entry = (self.steps[step].attempt.returned, step);

@@ -1,11 +1,17 @@
-//! Interprets responses that are not plain values.
+//! Interprets the responses in a history file that was written by another tool. Some responses are
+//! plain stored values, but others are wrapped values or status messages.
 //!
-//! A read may return `{"value": 5}`, `"5"`, `"not found"` or `"timeout"`, and an update may return
-//! `"OK"` or `"busy"`. Any of these could also be a stored value. A response is treated as a stored
-//! value if some client wrote that same value.
+//! For example, a read may return `{"value": 5}`, `"5"`, `"not found"` or `"timeout"`, and an
+//! update may return `"OK"` or `"busy"`. Each of these responses could also be a stored value. A
+//! response is treated as a stored value if some client wrote that same value.
 //!
-//! The code and the command line call a response an *answer*. A *query* is a read, or a removal
-//! such as `dequeue`. A `Cell` is a compact handle for a value in the file.
+//! Terms used in this file:
+//!
+//! - An *answer* is a response. The identifiers and the command line use this word.
+//! - A *function* is a kind of operation, such as `read` or `cas`.
+//! - A *query* is a read, or a removal such as `dequeue`.
+//! - A meaning is *declared* if the user gave it in an option, and *inferred* otherwise.
+//! - A `Cell` is a compact handle for a value in the history file.
 
 use std::borrow::Cow;
 
@@ -27,14 +33,14 @@ use crate::history::Kind;
 /// The meanings of the responses in a file.
 #[derive(Debug)]
 pub(super) struct ResponseMeanings {
-    /// For each of the model's functions, a classifier of its responses. Responses to queries are
-    /// in `results` instead.
+    /// One response classifier for each of the model's functions. The classifiers do not cover
+    /// responses to queries, which are in `results`.
     pub answers: Vec<ResponseClassifier>,
-    /// Maps each query response that is not a plain value to the value that it represents. The
-    /// entry is `None` if that value is unknown.
+    /// Maps a query response to the value that it represents, or to `None` if that value is
+    /// unknown. Responses that are plain values have no entry.
     results: HashMap<Cell, Option<Cell>>,
-    /// Whether the file explicitly marks reads that found nothing. Otherwise `nil` may mean that
-    /// the client did not record a result.
+    /// Whether the file has an explicit marker, such as `"not found"`, for a read that found
+    /// nothing. Without such a marker, `nil` may also mean that the client did not record a result.
     pub has_explicit_not_found: bool,
     /// The kind of data that a compare-and-set returns, if known.
     pub cas_returns: Option<CasReturns>,
@@ -43,15 +49,15 @@ pub(super) struct ResponseMeanings {
     /// The command-line options that reproduce the inferred settings. Some options are collected
     /// only if [`Options::strict`] is set.
     pub cli_options: Vec<CliOption>,
-    /// A message that asks the user to define the first unrecognized response, and suggests options
-    /// for doing so.
+    /// A message about the first unrecognized response. It asks the user what the response means,
+    /// and suggests options that declare a meaning.
     pub unknown_response_hint: Option<String>,
 }
 
-/// The written values that could be mistaken for status messages.
+/// Describes the values that clients wrote, so that they are not mistaken for status messages.
 #[derive(Debug, Default)]
 struct WrittenValues {
-    /// All written values except positive integers, which are never taken for status messages.
+    /// All written values except positive integers, which are never mistaken for status messages.
     values: HashSet<Cell>,
     has_strings: bool,
     has_lists: bool,
@@ -62,9 +68,10 @@ struct WrittenValues {
 
 /// The meaning of a response to a query.
 enum QueryResponse {
-    /// A value that was returned in a different form than it was written in, such as `"5"` for `5`.
+    /// A value that the response contains in another form, such as the string `"5"` for the number
+    /// `5`.
     Value(Value),
-    /// There is no value.
+    /// The query found nothing.
     NotFound,
     /// An error, or an acknowledgment without the value.
     Unknown,
@@ -118,7 +125,7 @@ impl ResponseMeanings {
                 .declared_answer_kind("cas", &answer)
                 .is_some()
         };
-        // The distinct query responses that need interpretation, each with its function.
+        // Collect the distinct query responses that need interpretation, each with its function.
         let (mut query_responses, mut seen) = (Vec::new(), HashSet::default());
         for pair in paired_operations
             .pairs(transcript)
@@ -141,7 +148,8 @@ impl ResponseMeanings {
                 }
                 _ if splitter.is_echo(&pair, answer) => answers.record_echo(),
                 Role::Increment if is_number => {}
-                // 0 and 1 are not flags if the user specified what a compare-and-set returns.
+                // The user specified what a compare-and-set returns, so a number is data. In
+                // particular, 0 and 1 do not stand for failure and success.
                 Role::Cas if is_number && options.cas_returns.is_some() && !is_declared(answer) => {
                     answers.record_echo()
                 }
@@ -159,6 +167,8 @@ impl ResponseMeanings {
             .iter()
             .any(ResponseClassifier::has_success_word)
         {
+            // At least one function reports success with a word such as `"OK"`. A compare-and-set
+            // presumably does the same, so its `nil` response may be a rejection.
             let functions = paired_operations
                 .functions
                 .iter()
@@ -210,8 +220,8 @@ impl ResponseMeanings {
         responses
     }
 
-    /// Returns a note if the response to some update contains data, such as the value before an
-    /// append. No model checks such data.
+    /// Returns a note for the user if any update returned data, because no model checks such data.
+    /// For example, an append may return the previous value.
     fn unchecked_data_note(
         &self,
         splitter: &OperationSplitter<'_>,
@@ -243,12 +253,13 @@ impl ResponseMeanings {
         })
     }
 
-    /// Infers whether a compare-and-set returns the previous or the resulting value.
+    /// Infers whether a compare-and-set returns the previous value (`CasReturns::Found`) or the
+    /// resulting value (`CasReturns::Left`).
     ///
-    /// The inference applies only if every returned value was written by some client. If some
-    /// response equals its operation's expected value, the store is assumed to return the previous
-    /// value. Otherwise, if some response equals the new value, the store is assumed to return the
-    /// resulting value.
+    /// If any compare-and-set returned its expected value, the store is assumed to return the
+    /// previous value. Otherwise, if any compare-and-set returned its new value, the store is
+    /// assumed to return the resulting value. Nothing is inferred if a compare-and-set returned a
+    /// value that no client wrote.
     fn infer_cas_returns(
         &mut self,
         splitter: &OperationSplitter<'_>,
@@ -331,8 +342,9 @@ impl ResponseMeanings {
                 function.is_removal(),
                 transcript,
             ) else {
-                // A response that no client wrote may be an error message. That does not apply to
-                // the `get` of a string store, which returns concatenations of written values.
+                // No client wrote this value, so it may be an error message. The `get` of a string
+                // store is an exception: it returns concatenations of written values, so its
+                // responses often match no single write.
                 let may_be_message = declared_kind.is_none() && function.name != "get";
                 if may_be_message && answer.as_name().and_then(mentioned_outcome).is_some() {
                     self.results.insert(cell, None);
@@ -464,8 +476,8 @@ impl WrittenValues {
         transcript: &Transcript,
     ) -> Option<QueryResponse> {
         let answer_kind = declared_kind.or_else(|| match answer {
-            // Treat `false`, 0, -1, `""` and `[]` as "empty" only for removals from a collection.
-            // For a register, any of them can be the initial value.
+            // `false`, 0, -1, `""` and `[]` mean "empty" only in response to a removal from a
+            // collection. In a register, any of them could be the initial value.
             Value::Bool(false) => is_removal.then_some(AnswerKind::Empty),
             Value::Int(n) => (is_removal && matches!(n.get(), -1 | 0)).then_some(AnswerKind::Empty),
             Value::Str(text) if text.is_empty() => is_removal.then_some(AnswerKind::Empty),
@@ -507,9 +519,11 @@ impl WrittenValues {
         }
     }
 
-    /// Parses a string, or a list of strings, as numbers, because data stores such as Redis return
-    /// everything as a string. This applies if the user asked for it, or if the file is JSON and no
-    /// client wrote a string or a list. Otherwise returns `None`.
+    /// Parses a string as a number, or a list of strings as a list of numbers. Data stores such as
+    /// Redis return every value as a string.
+    ///
+    /// Strings are parsed if the user asked for that. They are also parsed in a JSON file in which
+    /// clients wrote neither strings nor lists. In all other cases, the result is `None`.
     fn parse_numeric_strings(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
         let number = |text: &Value| Value::integer(text.as_str()?);
         match answer.as_seq() {

@@ -1,5 +1,5 @@
 //! Sequential specifications of a lock, a string store, a register and a set. Each `step` method
-//! returns the possible states after an operation, and no state if the operation is illegal.
+//! returns the states that can follow an operation. The list is empty if the operation is illegal.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +41,7 @@ impl Sequential for Mutex {
     }
 }
 
-/// An operation on one key of a string store.
+/// An operation on one key of a string store (a key-value store whose values are strings).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum StringOp {
     /// A read that returned this string. A missing key reads as the empty string.
@@ -52,7 +52,7 @@ pub(super) enum StringOp {
     Append(String),
 }
 
-/// One key of a string store.
+/// The model of a single key in a string store.
 pub(super) struct StringStore {
     initial: String,
 }
@@ -94,12 +94,14 @@ impl Model for StringStore {
         matches!(op, StringOp::Get(_))
     }
 
+    /// Returns whether `unanswered`, an operation that got no response, could have influenced the
+    /// result of `op`.
     fn may_explain(&self, unanswered: &StringOp, op: &StringOp) -> bool {
         match (unanswered, op) {
             (StringOp::Put(text) | StringOp::Append(text), StringOp::Get(result)) => {
                 result.contains(text.as_str())
             }
-            // Only a get can observe the effect of an indeterminate operation.
+            // Only a get can observe the effect of an unanswered operation.
             _ => false,
         }
     }
@@ -112,12 +114,14 @@ impl Sequential for StringStore {
             "append" => StringOp::Append(to_text(argument)),
             _ => match result {
                 Some(result) => StringOp::Get(to_text(result)),
-                // A get without a response constrains nothing, and the search skips it.
+                // This get has no response, so it constrains nothing. The linearizability search
+                // skips it, and never looks at this placeholder string.
                 None => StringOp::Get(String::new()),
             },
         })
     }
 
+    /// Returns the cost of copying a state. Copying one `Value` costs 1.
     fn size(&self, state: &String) -> usize {
         1 + state.len() / size_of::<Value>()
     }
@@ -130,16 +134,17 @@ impl Sequential for StringStore {
 /// A register with compare-and-set.
 pub(super) struct Register {
     pub initial: Value,
-    /// Whether a read of `nil` means that the register was empty. Otherwise such a read matches
-    /// every state.
+    /// If `true`, a read that returns `nil` means that the register was empty. If `false`, such a
+    /// read is legal in every state.
     pub strict_nil: bool,
 }
 
-/// An operation on a register.
+/// A read, write or compare-and-set on a register.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RegisterAccess {
-    /// The value that the operation observed, if known.
+    /// The value that the register must have held before the operation. `None` allows any value.
     observed_value: Option<Value>,
+    /// The new value, or `None` for a read.
     written_value: Option<Value>,
 }
 
@@ -200,7 +205,7 @@ pub(super) struct Set;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum SetAccess {
     Add(Value),
-    /// A read, with the elements that it returned. `None` if there was no response.
+    /// A read. It holds the returned elements, or `None` if there was no response.
     Read(Option<BTreeSet<Value>>),
 }
 

@@ -1,10 +1,13 @@
-//! Checks grow-only sets whose reads return all elements.
+//! Checks histories of a grow-only set, in which each read returns the whole set.
 //!
-//! The reads of such a set have only one possible order: by size, with each read containing the
-//! previous one. An element was added after the last read without it, and before the first read
-//! with it. These constraints sort all operations into a sequence of *layers*: groups of additions
-//! alternate with groups of equal reads. The history is linearizable if and only if no operation
-//! ended before an operation of a lower layer began. The check therefore costs about as much as
+//! The set only grows, so its reads have only one possible order: from smallest to largest. Each
+//! read must contain all elements of the previous read. An element must have been added after the
+//! last read that lacks it, and before the first read that contains it.
+//!
+//! These constraints sort all operations into a sequence of *layers*, which must take effect from
+//! lowest to highest. Layers of additions alternate with layers of identical reads. The history is
+//! linearizable if and only if real time agrees with this order: an operation must not end before
+//! an operation of a lower layer begins. No search is needed, so the check costs about as much as
 //! sorting the reads.
 
 use std::collections::BTreeMap;
@@ -16,8 +19,9 @@ use super::operations::Attempt;
 use crate::check::{Analysis, set_full};
 use crate::edn::Value;
 
-/// Checks a history of `add` and `read`. `eventual` consistency requires only that reads return
-/// added elements, and that no element is lost in the end.
+/// Checks a history of `add` and `read` operations for linearizability, or for eventual consistency
+/// if `settings` requests that. Eventual consistency has only two requirements: a read may return
+/// only elements that were added, and no element may be lost in the end.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     if !settings.is_eventual {
@@ -34,8 +38,10 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(set_full::check(&history, "add"))
 }
 
-/// Finds a read that returned an element before any client had begun to add that element. An
-/// `Attempt` is an operation that took effect, or may have.
+/// Finds a read that returned an element before any client had begun to add that element.
+///
+/// An `Attempt` is an operation that took effect or may have taken effect. Its fields `invoked` and
+/// `returned` are the history indexes of its invocation and its completion.
 fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
     let mut first_add_index: BTreeMap<&Value, usize> = BTreeMap::new();
     for add in attempts.iter().filter(|attempt| attempt.f == "add") {
@@ -63,10 +69,10 @@ fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
         })
 }
 
-/// The index of an element, in order of first appearance.
+/// Identifies an element. Elements are numbered in order of first appearance.
 type ElementId = u32;
 
-/// A read and its elements, in ascending order.
+/// A read and the sorted IDs of the elements that it returned.
 struct Read<'h> {
     attempt: &'h Attempt,
     element_ids: Vec<ElementId>,
@@ -124,6 +130,7 @@ pub(super) fn check_linearizability(attempts: &[Attempt]) -> CheckResult {
     }
 }
 
+/// Returns the elements of a read's result, or `None` if the result is not a collection.
 pub(super) fn elements(value: &Value) -> Option<Vec<&Value>> {
     match value {
         Value::Nil => Some(Vec::new()),
@@ -136,15 +143,17 @@ pub(super) fn elements(value: &Value) -> Option<Vec<&Value>> {
 struct LayeredOperation<'h> {
     layer: usize,
     attempt: &'h Attempt,
-    /// Whether this is a further addition of an element that was already added. Only the first
-    /// addition of an element must precede the higher layers.
+    /// Whether this operation adds an element that an earlier operation also added. Only the first
+    /// addition of an element has to take effect before the higher layers.
     is_repeated: bool,
 }
 
-/// Assigns operations to layers. Reads with the same elements share an even layer, and each
-/// addition goes on the odd layer just below the first read that returns its element, or on the top
-/// layer if no read does. `reads` must be sorted by size, and `adds` lists the additions of each
-/// element.
+/// Assigns operations to layers. Reads with the same elements share an even-numbered layer. An
+/// addition goes on the odd-numbered layer just below the first read that returns its element. If
+/// no read returns the element, the addition goes on the top layer.
+///
+/// `reads` must be sorted by size. `adds` lists the additions of each element, by `ElementId`.
+/// Returns an error if two reads contradict each other.
 fn assign_layers<'h>(
     reads: &[Read<'h>],
     adds: &[Vec<&'h Attempt>],
@@ -178,8 +187,8 @@ fn assign_layers<'h>(
         }));
     }
     for (adds, read_layer) in adds.iter().zip(first_read_layer) {
-        // Skip an indeterminate addition if no read returned its element, because the addition may
-        // not have taken effect.
+        // Keep an addition if a read returned its element, or if it was acknowledged. Any other
+        // addition may never have taken effect.
         let took_effect = |add: &&&Attempt| read_layer.is_some() || add.result.is_some();
         operations.extend(adds.iter().filter(took_effect).enumerate().map(|(i, add)| {
             LayeredOperation {
@@ -205,12 +214,14 @@ fn incomparable_reads_result(first: &Read<'_>, second: &Read<'_>, missing: &Valu
     CheckResult::invalid("incomparable-reads", text, operations)
 }
 
-/// Checks that no operation ended before an operation of a lower layer began, and returns a
-/// linearization if that holds.
+/// Checks that the order of the layers agrees with real time: an operation must not end before an
+/// operation of a lower layer begins. If the check passes, the result contains a linearization.
 fn check_real_time_order(layers: Vec<LayeredOperation<'_>>) -> CheckResult {
     let start_of = |operation: &LayeredOperation<'_>| operation.attempt.invoked;
+    // The operation that began last, among those in the lower layers.
     let mut latest_started: Option<&LayeredOperation<'_>> = None;
     // Each operation takes effect as soon as it has begun and all lower layers have taken effect.
+    // An entry is `(time of effect, layer, index of the invocation)`.
     let mut linearization_points = Vec::with_capacity(layers.len());
     for layer in layers.chunk_by(|a, b| a.layer == b.layer) {
         for operation in layer {
@@ -240,8 +251,8 @@ fn check_real_time_order(layers: Vec<LayeredOperation<'_>>) -> CheckResult {
     }
 }
 
-/// Explains a violation: `lower` is on a lower layer and so must come first, but began after
-/// `upper` had ended.
+/// Explains a violation of real-time order. `lower` is on a lower layer than `upper`, so it must
+/// take effect first. However, `lower` began after `upper` had ended.
 fn real_time_violation(lower: &LayeredOperation<'_>, upper: &LayeredOperation<'_>) -> CheckResult {
     let is_read = |operation: &LayeredOperation<'_>| operation.attempt.f == "read";
     let (anomaly, summary) = match (is_read(lower), is_read(upper)) {

@@ -1,11 +1,17 @@
-//! Finds violations in a stack onto which each element is pushed only once.
+//! Finds linearizability violations in the history of a stack. Each element must be pushed only
+//! once.
 //!
 //! In a valid stack, the lifetimes of the elements (from push to pop) are nested like parentheses.
-//! An element does not constrain the others if its push can be the first and its pop the last, or
-//! if its pop can directly follow its push. Such elements are discarded one by one. Wherever the
-//! stack may have been empty, the history splits into two independent parts. The history is
-//! linearizable if and only if no element remains in the end. This follows Lee and Mathur,
-//! "Efficient Decrease-and-Conquer Linearizability Monitoring", 2025.
+//! An element always fits into the nesting if it can be popped directly after it is pushed. It also
+//! always fits if it can be pushed before all other elements and popped after them. The algorithm
+//! discards such elements one by one. It also splits the history into independent parts at every
+//! point where the stack may have been empty. The history is linearizable if and only if all
+//! elements can be discarded. The algorithm is from Lee and Mathur, "Efficient Decrease-and-Conquer
+//! Linearizability Monitoring", 2025.
+//!
+//! An element is certainly on the stack from the end of its push (`present_from`) until the start
+//! of its pop (`present_until`). It is certainly gone from the end of its pop onward
+//! (`absent_from`).
 
 use super::check_result::CheckResult;
 use super::elements::{Element, split_where_empty, violation_with_proof};
@@ -14,9 +20,9 @@ use crate::check::object::minimize;
 /// Counterexamples with more elements than this are not minimized.
 const MAX_ELEMENTS_TO_MINIMIZE: usize = 500;
 
-/// Returns the deadline for popping `element`. The deadline is the earliest time by which some
-/// element below it has certainly been popped. Times are history indices, and `usize::MAX` means no
-/// deadline.
+/// Returns the deadline for popping `element`. An element must be popped before any element below
+/// it. The deadline is therefore the earliest time at which the pop of a lower element completes.
+/// Times are history indices, and `usize::MAX` means that there is no deadline.
 pub(super) fn pop_deadline(element: &Element<'_>, all_elements: &[Element<'_>]) -> usize {
     let is_below = |other: &&Element<'_>| {
         other.present_from() < element.addition.invoked
@@ -29,7 +35,8 @@ pub(super) fn pop_deadline(element: &Element<'_>, all_elements: &[Element<'_>]) 
     removal_times.min().unwrap_or(usize::MAX)
 }
 
-/// Finds a minimal set of elements whose lifetimes cannot be nested.
+/// Returns a violation that cites a minimal set of elements whose lifetimes cannot be nested.
+/// Returns `None` if all lifetimes can be nested.
 pub(super) fn nesting_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
     let mut counterexample = find_unnestable(elements.to_vec())?;
     if counterexample.len() <= MAX_ELEMENTS_TO_MINIMIZE {
@@ -67,7 +74,8 @@ fn find_unnestable<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
     None
 }
 
-/// Discards elements that can be pushed before all others and popped after them.
+/// Repeatedly discards an *outermost* element, and returns the elements that remain. An element is
+/// outermost if it can be pushed before all other elements and popped after them.
 fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
     let mut is_retained = vec![true; elements.len()];
     let order_by = |key: &dyn Fn(&Element<'_>) -> usize| {
@@ -115,7 +123,7 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         let Some(&first) = by_push_end.get(starts[1]) else {
             break;
         };
-        // An element cannot be first if its push began after another push had ended.
+        // An element cannot be the first one pushed if its push began after another push had ended.
         let candidates = by_push_start[starts[0]..]
             .iter()
             .copied()

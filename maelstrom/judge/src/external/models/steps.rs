@@ -1,9 +1,10 @@
-//! Converts transactions to the canonical form that the checkers expect: `txn` operations with the
-//! steps (micro-operations) `[:r k v]` and either `[:w k v]` or `[:append k v]`.
+//! Converts transactions to the canonical form that the checkers expect. In that form, a
+//! transaction is a `txn` operation whose value is a list of *steps* (micro-operations). A read
+//! step is `[:r k v]`. A write step is `[:w k v]` or `[:append k v]`, depending on the model.
 //!
-//! Other tools deviate from this form in several ways. They may use longer step names such as
-//! `read`, give the operation a name other than `txn`, record each step as its own operation, or
-//! omit steps from the response.
+//! Histories from other tools deviate from this form in several ways. They may use longer step
+//! names such as `read`, give the operation a name other than `txn`, record each step as its own
+//! operation, or omit steps from the response (which the code also calls the *answer*).
 
 use std::collections::BTreeSet;
 
@@ -15,16 +16,16 @@ use crate::external::reader::{
 };
 use crate::history::{History, Kind, Operation};
 
-/// A function that returns the outcome that a response (an answer) indicates, or `None` if the
-/// response is not recognized.
+/// A function that classifies a response, for example as a success. It returns `None` if it does
+/// not recognize the response.
 type ClassifyAnswer<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
 
-/// A key that an operation has in a separate field, outside its steps.
+/// A key that is stored in a separate field of the operation, rather than in a step.
 #[derive(Clone, Copy)]
 struct KeyField<'a> {
     value: &'a Value,
-    /// Whether the user declared the field as a key. If so, the field's value is also combined with
-    /// the key of each step.
+    /// Whether the user explicitly declared this field to be a key. If so, each step's key becomes
+    /// the pair `[field_value step_key]`.
     is_declared: bool,
 }
 
@@ -48,8 +49,8 @@ impl<'a> KeyField<'a> {
 }
 
 /// Converts a history to canonical form and checks it. `write_name` is the name of the write step:
-/// `w` or `append`. `transcript` is the parsed file, and supplies the meanings of field names and
-/// responses.
+/// `w` or `append`. `transcript` is the parsed history file, which knows what the file's field
+/// names and responses mean.
 pub(super) fn check(
     history: &History,
     write_name: &str,
@@ -67,6 +68,8 @@ pub(super) fn check(
         steps.is_some_and(|steps| steps.iter().all(is_canonical_step))
             && KeyField::find(operation, transcript).is_none_or(|key| !key.is_declared)
     };
+    // Skip the conversion if the history is already canonical, or if it has invocations but is
+    // malformed.
     if history.clients().all(is_canonical)
         || history.well_formed().is_err() && history.pairs().next().is_some()
     {
@@ -102,8 +105,8 @@ pub(super) fn check(
     checker(&canonical_history)
 }
 
-/// Returns the command-line options that reproduce the meanings inferred for nonstandard step names
-/// and for the status words in responses.
+/// Returns command-line options that state explicitly what was inferred from the file: the meaning
+/// of each nonstandard step name, and the meaning of each status word in a response.
 pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliOption> {
     let history = transcript.to_history_with_responses();
     let (mut names, mut status_options) = (BTreeSet::new(), Vec::new());
@@ -145,8 +148,8 @@ pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliO
         .collect()
 }
 
-/// Returns the outcome of a completed transaction, and its steps with the results of the reads
-/// filled in. Returns `None` if the operation cannot be interpreted as a transaction.
+/// Returns a transaction's outcome and its canonical steps. The read steps contain the values that
+/// were read. Returns `None` if the operation cannot be interpreted as a transaction.
 fn canonical_transaction(
     invocation: &Operation,
     completion: &Operation,
@@ -175,7 +178,8 @@ fn canonical_transaction(
     }
     let is_read = |step: &Value| step_parts(step)[0].as_keyword() == Some("r");
     let results: Vec<Value> = match (completion_steps, completion.value.as_seq()) {
-        // The response to a single write may be a status.
+        // The transaction is a single write, but the response differs from the request. The
+        // response may hold a status word, such as `ok`, in place of the written value.
         (Some(completion_steps), _)
             if matches!(&invocation_steps[..], [only_step] if !is_read(only_step))
                 && completion_steps != invocation_steps =>
@@ -204,6 +208,7 @@ fn canonical_transaction(
                 .map(|step| step_parts(step)[2].clone())
                 .collect()
         }
+        // The response is a list with one result per step.
         (None, Some(results)) if results.len() == invocation_steps.len() => results.to_vec(),
         // If the response is only a status, the values that were read are unknown, so drop the
         // reads.
@@ -237,7 +242,8 @@ fn canonical_transaction(
     Some((Kind::Ok, steps.collect()))
 }
 
-/// Returns the outcome of a write with this response, or `None` if the response is an unknown word.
+/// Returns the outcome of a write, given its response. A response that looks like data rather than
+/// a status word counts as a success. Returns `None` for an unrecognized status word.
 fn write_outcome(answer: &Value, classify_answer: ClassifyAnswer<'_>) -> Option<Kind> {
     let is_data = answer.as_name().is_none_or(|text| {
         text.contains(|c: char| c.is_ascii_digit()) && mentioned_outcome(text).is_none()
@@ -247,13 +253,13 @@ fn write_outcome(answer: &Value, classify_answer: ClassifyAnswer<'_>) -> Option<
         .or(is_data.then_some(Kind::Ok))
 }
 
-/// Returns the function, key and value of a step in canonical form.
+/// Returns the three parts of a canonical step: its name, key and value.
 fn step_parts(step: &Value) -> &[Value] {
     step.as_seq().expect("a step is a vector")
 }
 
-/// Returns the steps in an operation's value. An operation such as a plain `read` is itself
-/// returned as a single step.
+/// Returns an operation's steps in canonical form, or `None` if they are not recognized. A
+/// standalone read or write counts as a transaction with one step.
 fn extract_steps(
     operation: &Operation,
     write_name: &str,
@@ -261,7 +267,8 @@ fn extract_steps(
 ) -> Option<Vec<Value>> {
     let value = &operation.value;
     let name = step_name(&operation.f, write_name);
-    // An empty list is either a transaction without steps, or the result of a single read.
+    // If the operation is named like a step (such as `read`), an empty list is that step's value.
+    // Otherwise an empty list is a transaction without steps.
     let listed_steps = value
         .as_seq()
         .filter(|steps| !steps.is_empty() || name.is_none());
@@ -283,8 +290,8 @@ fn extract_steps(
     let name = Value::keyword(name?);
     let step = match (key, value.as_seq()) {
         (Some(key), _) => [name, key.value.clone(), value.clone()],
-        // If the first element is a list of three elements, it is an unrecognized step rather than
-        // a key.
+        // The first element should be a key. If it is a three-element list, it is probably a step
+        // that was not recognized above.
         (None, Some([key, ..])) if key.as_seq().is_some_and(|step| step.len() == 3) => return None,
         (None, Some([key, value])) => [name, key.clone(), value.clone()],
         (None, Some([key])) => [name, key.clone(), Value::Nil],
@@ -293,7 +300,7 @@ fn extract_steps(
     Some(vec![Value::vector(step)])
 }
 
-/// Converts a step to `[:r k v]` or `[:w k v]`. Returns `None` if the value is not a step.
+/// Converts a step to canonical form. Returns `None` if `step` is not recognized as a step.
 fn canonical_step(step: &Value, write_name: &str) -> Option<Value> {
     let field = |names| step.field_values(names).next();
     let (function, key, value) = match step.as_seq() {

@@ -1,9 +1,10 @@
-//! Checks transactions over lists and registers against consistency models.
+//! Checks whether a history of transactions satisfies the requested consistency models. The transactions operate on
+//! either lists or registers.
 //!
-//! The verdict comes from a search for a commit order that explains every read (module `exact`). A
-//! `Level` is a consistency model in the form that this search uses. Elle's method, which looks for
-//! dependency cycles, is used to name the anomaly where possible. It also finds anomalies in
-//! histories that are too hard for the search.
+//! Two methods work together. The *search* (module `exact`) looks for a commit order that explains every read, and
+//! normally decides the verdict. It represents a consistency model as a `Level`. *Elle's method* looks for dependency
+//! cycles. It can often name the anomaly in an invalid history, and it can find anomalies in histories that are too
+//! hard for the search.
 
 use super::Options;
 use super::check_result::{CheckResult, WithRemarks};
@@ -13,20 +14,20 @@ use crate::edn::Value;
 use crate::external::exact::{Decision, Level, Search};
 use crate::history::{History, Kind};
 
-/// The default consistency model, under which the database must behave like a single node that
-/// executes one transaction at a time.
+/// The default consistency model. It requires the database to behave like a single node that executes one transaction
+/// at a time.
 const DEFAULT_CONSISTENCY_MODEL: &str = "strict-serializable";
 
-/// The budget of the first part of the search, in steps per history entry. A step is a unit of
-/// work, such as visiting one read. Elle's method runs only if this part finds no valid order. A
-/// valid history from a real database needs fewer steps, and so skips Elle's method.
+/// The search's initial budget, in steps per history entry. A step is a unit of work, such as visiting one read. Elle's
+/// method runs only if the search finds no valid order within this budget. The budget is enough for a valid history
+/// from a real database, so such a history does not need Elle's method.
 const INITIAL_STEPS_PER_ENTRY: usize = 200;
 
-/// The number of additional steps after Elle's method, before the search gives up. They take about
-/// a second, and at most 200 MB.
+/// If Elle's method finds no anomaly, the search continues for this many additional steps before it gives up. These
+/// steps take about a second and use at most 200 MB of memory.
 const EXTRA_STEPS: usize = 100_000_000;
 
-/// The remark for a search that was stopped before it found either an anomaly or a valid order.
+/// The remark that accompanies the verdict if the search stopped early, without finding an anomaly or a valid order.
 pub const NOT_RULED_OUT: &str = "no anomaly was found, but none was ruled out: the search for an order stopped before it finished";
 
 pub(super) fn list_append(history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
@@ -63,6 +64,8 @@ fn check(history: &History, data_type: DataType, options: &Options<'_>) -> Box<d
         .map(|name| format!("--consistency {name} is not defined for transactions"));
     let mut is_proven = true;
     for level in checker.levels.clone() {
+        // The callback `on_search` tells the caller that the history looks valid so far. Do not use it if an earlier
+        // result has already made the verdict unknown.
         let on_search = options.on_search.filter(|_| unknown_reason.is_none());
         match checker.decide(level, on_search) {
             Ok(Decision::Holds) => {}
@@ -91,6 +94,7 @@ fn check(history: &History, data_type: DataType, options: &Options<'_>) -> Box<d
 struct Checker<'a> {
     history: &'a History,
     data_type: DataType,
+    /// The initial value of every key.
     initial: &'a Value,
     levels: Vec<Level>,
     /// The result of Elle's method for all levels, once it has run.
@@ -98,17 +102,20 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    /// Checks one consistency model. Returns Elle's analysis as `Err` if Elle's method finds
-    /// anomalies.
+    /// Checks one consistency model. Returns `Err` with the analysis from Elle's method if that method finds an
+    /// anomaly.
+    ///
+    /// `on_search` is a callback. It is called if Elle's method finds no anomaly and the long part of the search is
+    /// about to begin.
     fn decide(
         &mut self,
         level: Level,
         on_search: Option<&dyn Fn()>,
     ) -> Result<Decision, Box<TxnAnalysis>> {
         let initial_step_budget = INITIAL_STEPS_PER_ENTRY * self.history.len();
-        // A stronger model can be cheaper to check, and implies the requested one. Try that only
-        // for registers: the reads of a list reveal the order of its writes, so the search is
-        // already fast for lists.
+        // A stronger consistency model can be cheaper to check. If it holds, the requested model holds too. Only
+        // registers need this shortcut. For lists, the search is already fast, because each read reveals the order of
+        // the writes.
         let cheaper_stronger_level = level
             .cheaper_stronger_level()
             .filter(|_| self.data_type == DataType::Register);
@@ -120,12 +127,14 @@ impl Checker<'_> {
         let mut search = match Search::new(self.history, self.data_type, level, self.initial) {
             Ok(search) => search,
             Err(Decision::Violated(finding)) => {
+                // If Elle's method also finds an anomaly, return its report instead.
                 self.require_no_anomaly()?;
                 return Ok(Decision::Violated(finding));
             }
             Err(decision) => return Ok(decision),
         };
         let decision = search.run(initial_step_budget);
+        // Elle's method assumes that no value is written to the same key twice.
         if search.has_unique_writes()
             && matches!(decision, Decision::Violated(_) | Decision::OutOfSteps)
         {
@@ -137,6 +146,7 @@ impl Checker<'_> {
         if let Some(on_search) = on_search.filter(|_| search.has_unique_writes()) {
             on_search();
         }
+        // The budget is a total, which includes the steps that the search has already taken.
         Ok(search.run(initial_step_budget + EXTRA_STEPS))
     }
 
@@ -145,11 +155,13 @@ impl Checker<'_> {
             .is_ok_and(|mut search| matches!(search.run(step_budget), Decision::Holds))
     }
 
-    /// Runs Elle's method unless it has already run, and returns its analysis as `Err` if it proves
-    /// an anomaly.
+    /// Runs Elle's method, or reuses the result of an earlier run. Returns the analysis as `Err` if it proves an
+    /// anomaly.
     fn require_no_anomaly(&mut self) -> Result<(), Box<TxnAnalysis>> {
         let elle_analysis = self.elle_analysis.take().unwrap_or_else(|| {
             let levels = self.levels.iter();
+            // Elle's method does not support every consistency model. Replace each level with the strongest supported
+            // model that the level implies.
             let names: Vec<String> = levels
                 .map(|level| level.implied_elle_model.to_owned())
                 .collect();
@@ -166,7 +178,7 @@ impl Checker<'_> {
     }
 }
 
-/// The analysis of a valid history, in the same format as Maelstrom's results.
+/// The analysis of a valid history. Its EDN has the same format as Maelstrom's results.
 #[derive(Debug)]
 struct ValidAnalysis(DataType);
 

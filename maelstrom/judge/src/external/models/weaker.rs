@@ -1,11 +1,13 @@
-//! Checks objects, such as registers or queues, against consistency models that are weaker than
-//! linearizability.
+//! Checks whether a history satisfies consistency models that are weaker than linearizability. The operations in the
+//! history act on *objects*, such as registers or queues.
 //!
-//! Sequential consistency and serializability are defined for every object, and module
-//! [`reorder`](super::reorder) searches for a valid order. The other consistency models are defined
-//! in terms of reads and writes. They apply directly only to registers, whose operations are
-//! checked as small transactions. For other objects, such a consistency model is reported to hold
-//! if a stronger one holds, and is undecided otherwise.
+//! Sequential consistency and serializability are defined for every type of object. To check them, module
+//! [`reorder`](super::reorder) searches for a valid order of the operations.
+//!
+//! The other consistency models are defined in terms of reads and writes, so they apply directly only to registers.
+//! Each operation on a register is checked as a small transaction. For any other type of object, this module checks a
+//! stronger consistency model instead. If the stronger model holds, so does the requested model. Otherwise the verdict
+//! is unknown.
 
 use std::cell::OnceCell;
 
@@ -22,30 +24,32 @@ use crate::edn::Value;
 use crate::external::exact::Level;
 use crate::history::{History, Kind, Operation};
 
-/// The anomalies of queues, stacks and sets that no reordering of the operations can remove.
+/// The anomalies that do not depend on the order of the operations. They occur in queues, stacks and sets.
 const ORDER_INDEPENDENT_ANOMALIES: [&str; 3] = [
     "unexpected-element",
     "duplicate-element",
     "incomparable-reads",
 ];
 
-/// The state of a check in which all requested consistency models are weaker than linearizability.
+/// The inputs and the cached result of one check. This type is used only if all requested consistency models are weaker
+/// than linearizability.
 pub(super) struct WeakerModelCheck<'a> {
-    /// The data model, such as `register` or `queue`.
+    /// The type of the objects, such as `register` or `queue`. This is a data model, not a consistency model.
     pub model: &'a NamedModel,
     pub objects: &'a Objects<'a>,
     /// Checks one object for linearizability or eventual consistency.
     pub checker: ObjectChecker,
-    /// Searches all objects together for an order that need not respect real time.
+    /// Searches for one valid order of the operations on all objects. The order need not respect real time.
     pub search: MultiObjectChecker,
     pub options: &'a Options<'a>,
+    /// Whether the history contains only completions.
     pub lacks_invocations: bool,
     /// The result of the check for linearizability, once it has run.
     pub linearizability_result: OnceCell<Box<dyn Analysis>>,
 }
 
 impl WeakerModelCheck<'_> {
-    /// Checks every consistency model that the options name, and returns the worst result.
+    /// Checks every requested consistency model, and returns the worst result.
     pub fn check(self) -> Box<dyn Analysis> {
         let names = self.options.consistency.iter();
         names
@@ -55,17 +59,17 @@ impl WeakerModelCheck<'_> {
             .expect("some model was checked")
     }
 
-    /// Checks one consistency model. Returns `None` if the objects are linearizable, which implies
-    /// that the consistency model holds.
+    /// Checks the consistency model `name`. Returns `None` if the objects are linearizable. No separate result is
+    /// needed then, because linearizability implies the weaker model.
     fn check_consistency_model(&self, name: &str) -> Option<Box<dyn Analysis>> {
         if is_eventual(self.model, name) {
             let settings = Settings {
                 is_eventual: true,
                 ..Settings::new(self.options)
             };
-            // `on_key` reports each key's verdict early, and the caller relies on these reports
-            // after a timeout. They would not cover other consistency models, so make them only if
-            // this is the only one requested.
+            // The callback `on_key` receives each key's verdict as soon as it is known. After a timeout, the caller
+            // reports those verdicts. They cover only eventual consistency, so use the callback only if no other
+            // consistency model was requested.
             let on_key = self
                 .options
                 .on_key
@@ -98,15 +102,16 @@ impl WeakerModelCheck<'_> {
         &**self.linearizability_result.get_or_init(check)
     }
 
-    /// Checks one consistency model for objects that were not found to be linearizable.
+    /// Checks the consistency model `name` after the linearizability check has returned `invalid` or `unknown`.
     fn check_nonlinearizable_objects(&self, name: &str) -> Box<dyn Analysis> {
+        // A `Level` is the transaction checker's representation of a consistency model.
         let Some(level) =
             Level::from_name(name).filter(|_| self.objects.first_keyless_operation.is_none())
         else {
             return self.undecided_result(name, "this model has no checker for it");
         };
         let mut reason = "it is defined only for registers and transactions".to_owned();
-        // Only registers have a compare-and-set function.
+        // Test whether the objects are registers. No other data model has a compare-and-set function.
         if self
             .objects
             .functions
@@ -138,6 +143,8 @@ impl WeakerModelCheck<'_> {
         } else {
             Order::Any
         });
+        // `is_serial` is true for sequential consistency and serializability, which the search checks exactly. In all
+        // other cases, the search checked a stronger model than requested, so only a valid result is conclusive.
         if level.is_serial() || result.verdict == Verdict::Valid {
             Box::new(result)
         } else {
@@ -173,9 +180,11 @@ impl WeakerModelCheck<'_> {
     }
 }
 
-/// Returns the operations on registers as transactions of one micro-operation each, or two for a
-/// compare-and-set.
+/// Converts the operations on registers to a history of transactions. A read or a write becomes one micro-operation,
+/// and a compare-and-set becomes a read followed by a write. Returns an error if a compare-and-set is malformed or has
+/// an unknown outcome.
 fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<History, &'static str> {
+    // The transcript holds the entries of the history file, in a compact form.
     let transcript = &objects.transcript;
     let is_nil_a_value = options.strict_nil || objects.has_explicit_not_found;
     let mut entries = Vec::new();
@@ -187,6 +196,7 @@ fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<Histo
             let [argument, result] =
                 [call.argument, call.result].map(|cell| transcript.cells.value(cell));
             let steps = match object.role(call) {
+                // Here, `nil` may mean that the client did not record the result, so omit the read.
                 Role::Query if result.is_nil() && !is_nil_a_value => Vec::new(),
                 Role::Query => vec![step("r", &result)],
                 Role::Cas => match (call.outcome, cas_arguments(argument).as_seq()) {

@@ -1,8 +1,10 @@
-//! Unwraps arguments such as `{"key": "x", "value": 5}`, `{"x": 5}`, or the argument list `[5]`.
+//! Unwraps the arguments of operations. For example, a history may record the argument 5 as
+//! `{"key": "x", "value": 5}`, as `{"x": 5}` or as `[5]`.
 //!
-//! Such an argument is ambiguous, because a register may also hold a map or a list as its value.
-//! The reads settle the ambiguity, because a read has no value to pass. If reads are invoked with a
-//! map or an empty list, then all arguments are wrapped that way.
+//! Such an argument is ambiguous: the map or list could also be the value that is written to a
+//! register. Reads resolve the ambiguity, because a read needs no value as its argument. So if the
+//! reads are invoked with a map or an empty list, that map or list must be a wrapper, and all other
+//! arguments are wrapped the same way.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -15,7 +17,7 @@ use super::{Keys, Options};
 use crate::edn::{Cell, Cells, Value};
 use crate::external::reader::{CliOption, Field, Transcript, option};
 
-/// The fields that a map of arguments may have.
+/// The fields that are recognized in a wrapper map.
 const ARGUMENT_FIELDS: [Field; 5] = [
     Field::Key,
     Field::Value,
@@ -35,13 +37,15 @@ enum Wrapping {
     SingleEntryMap,
 }
 
-/// Unwraps the arguments in place. Returns the resulting location of the keys, if the wrapping
-/// determines it.
+/// Unwraps the arguments in place. `transcript` holds the entries of the history file.
+///
+/// Returns where the keys are stored after unwrapping. Returns `None` if the arguments were not
+/// wrapped, or if the entries have a separate key field.
 ///
 /// # Errors
 ///
-/// Returns a message for the user if the arguments have an unrecognized field that may hold the
-/// keys.
+/// Returns a message for the user if the wrapper maps have an unrecognized field that may be the
+/// key.
 pub(super) fn unwrap_arguments(
     transcript: &mut Cow<'_, Transcript>,
     paired_operations: &PairedOperations,
@@ -75,8 +79,8 @@ pub(super) fn unwrap_arguments(
         let argument = transcript.entries[invocation as usize].value;
         for position in [invocation, completion] {
             let cell = transcript.entries[position as usize].value;
-            // Also unwrap the response if it echoes the argument. If the wrapper holds the key, the
-            // response to a read is wrapped too.
+            // The argument is always wrapped. A response is wrapped if it echoes the argument. The
+            // response to a read is also wrapped if the wrappers contain keys.
             let is_wrapped =
                 transcript.cells.are_equal(cell, argument) || (has_keys && role == Role::Query);
             if is_wrapped {
@@ -100,8 +104,8 @@ pub(super) fn unwrap_arguments(
     Ok((!transcript.has_any_field(&[Field::Key])).then_some(keys))
 }
 
-/// Returns an unknown field that looks like a key: every argument map has it, and its values vary
-/// and repeat.
+/// Returns the name of an unrecognized field that looks like a key. Such a field is present in
+/// every wrapper map. It has more than one distinct value, and at least one value occurs twice.
 fn find_possible_key_field<'t>(
     transcript: &'t Transcript,
     paired_operations: &PairedOperations,
@@ -125,8 +129,8 @@ fn find_possible_key_field<'t>(
     })
 }
 
-/// Returns the wrapping that all arguments share, and whether it contains keys. Returns `None` if
-/// the arguments are not wrapped.
+/// Returns `(wrapping, has_keys)`: how the arguments are wrapped, and whether the wrappers contain
+/// keys. Returns `None` if the arguments are not wrapped.
 fn detect_wrapping(
     transcript: &Transcript,
     paired_operations: &PairedOperations,
@@ -135,6 +139,9 @@ fn detect_wrapping(
 ) -> Option<(Wrapping, bool)> {
     let cells = &transcript.cells;
     let pairs = || paired_operations.pairs(transcript);
+    // Here, a *query* is an operation that takes no value, such as a read or a lock operation. A
+    // query's argument can therefore only be a wrapper. If `has_single_value` is set, the history
+    // records only the query's result, and no argument.
     let is_query = |pair: &OperationPair<'_>| matches!(pair.role, Role::Query | Role::Lock);
     let is_query_with_argument =
         |pair: &OperationPair<'_>| is_query(pair) && !pair.invocation.has_single_value;
@@ -147,8 +154,8 @@ fn detect_wrapping(
             .any(|pair| is_query_with_argument(&pair))
             .then_some((Wrapping::List, false));
     }
-    // If one entry holds both the invocation and the completion of a read, the entry's value is the
-    // result and not an argument. Skip such reads, because a result need not be wrapped.
+    // Skip the queries that have no recorded argument. Their value is a result, which need not be
+    // wrapped.
     let arguments = || {
         pairs()
             .filter(|pair| is_query_with_argument(pair) || !is_query(pair))
@@ -200,8 +207,8 @@ fn detect_wrapping(
 }
 
 impl Wrapping {
-    /// Unwraps a value to the argument or to `[key argument]`. Returns `None` if the value is not
-    /// wrapped this way.
+    /// Unwraps `value`. Returns `[key argument]` if the wrapper contains a key, and otherwise only
+    /// the argument. Returns `None` if `value` does not have this wrapping.
     fn unwrap_value(self, value: &Value, has_keys: bool, transcript: &Transcript) -> Option<Value> {
         let part = |meaning| field_with_meaning(value, meaning, transcript).cloned();
         match self {
@@ -238,7 +245,8 @@ fn as_map_value(cell: Cell, cells: &Cells) -> Option<&Value> {
         .filter(|value| value.as_map().is_some())
 }
 
-/// Returns a `--field` option for each field of `map` whose inferred meaning is in `meanings`.
+/// Returns `--field` command-line options that spell out the inferred meanings of the fields in
+/// `map`. Includes only the fields whose meaning is in `meanings`.
 pub(super) fn inferred_field_options(
     map: &Value,
     meanings: &[Field],
@@ -252,7 +260,8 @@ pub(super) fn inferred_field_options(
         .collect()
 }
 
-/// Finds the field of `map` that has this meaning, and returns its value.
+/// Returns the value of the field in `map` that has the given `meaning`, whatever the field's name
+/// is.
 pub(super) fn field_with_meaning<'v>(
     map: &'v Value,
     meaning: Field,

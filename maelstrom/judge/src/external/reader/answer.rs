@@ -1,9 +1,12 @@
-//! Classifies a server's response by the outcome that it indicates. The code and the command line
-//! call a response an *answer*.
+//! Determines an operation's outcome from the server's response, as recorded in a history file.
+//! Identifiers and command-line options use the word *answer* for a response.
 //!
-//! Some responses are self-explanatory, such as `"OK"`, `"busy"` or `{"acquired": false}`. This
-//! module handles those. Any other response must be compared with the rest of the file, which is
-//! the job of module [`answers`](super::infer::answers).
+//! This module handles self-explanatory responses, such as `"OK"`, `"busy"` or
+//! `{"acquired": false}`. The meaning of any other response must be inferred from the rest of the
+//! file, which is the job of module [`answers`](super::infer::answers).
+//!
+//! An *entry* is one record of the file. The enum `Field` lists the meanings that a field can have,
+//! such as "status" or "error".
 
 use super::Transcript;
 use super::cli_option::{CliOption, format_answer_option};
@@ -12,8 +15,8 @@ use super::infer::names::classify_field_name;
 use crate::edn::{Value, look_up};
 use crate::history::Kind;
 
-/// The outcome that a response indicates. If several fields of an operation indicate different
-/// outcomes, the variant that is declared last wins.
+/// The outcome that a response indicates. The variants are in order of increasing priority. If the
+/// fields of an operation indicate different outcomes, the highest priority wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum AnswerKind {
     /// The response is an ordinary value, and indicates no outcome.
@@ -39,7 +42,8 @@ impl AnswerKind {
     }
 }
 
-/// The known responses, in lowercase and without spaces. Each must match the whole response.
+/// The known responses for each outcome, as a space-separated list. A response must match a whole
+/// word in the list, ignoring case, spaces and punctuation.
 const KNOWN_RESPONSES: [(AnswerKind, &str); 4] = [
     (
         AnswerKind::Success,
@@ -63,10 +67,10 @@ const KNOWN_RESPONSES: [(AnswerKind, &str); 4] = [
     ),
 ];
 
-/// Words that are typical of status messages. Like `KNOWN_RESPONSES`, such a word determines the
-/// outcome if it is the whole response. These words are also searched for inside longer texts.
-/// There they suggest that the text is a status message, but determine no outcome: `no conflict`
-/// and `already committed`, for example, are not rejections.
+/// Words that are typical of status messages. If a whole response is one of these words, the word
+/// determines the outcome, as in `KNOWN_RESPONSES`. If the word is only part of a longer text, it
+/// suggests that the text is a status message, but does not determine the outcome. For example,
+/// `conflict` is a rejection, but `no conflict` is not.
 const OUTCOME_WORDS: [(AnswerKind, &str); 4] = [
     (AnswerKind::Indeterminate, INDETERMINATE_WORDS),
     (
@@ -82,7 +86,8 @@ const OUTCOME_WORDS: [(AnswerKind, &str); 4] = [
 const INDETERMINATE_WORDS: &str = "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash \
                              crashed cancelled canceled deadlineexceeded";
 
-/// The maximum length of a status message, in bytes.
+/// The maximum length of a status message, in bytes. A longer text is never classified as a whole,
+/// and only its start is searched for words.
 const MAX_MESSAGE_BYTES: usize = 300;
 
 /// The HTTP status codes commonly returned by data stores.
@@ -99,20 +104,21 @@ const HTTP_STATUS_CODES: [(AnswerKind, &[i64]); 4] = [
 /// Evidence about an operation's outcome, taken from one field of an entry or of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OutcomeSignal {
-    /// The recognized value of a status, type or answer field.
+    /// A status, type or answer field has a recognized value.
     Status(AnswerKind),
-    /// The recognized value of a flag or of an error field.
+    /// A flag (a boolean field such as `success`) or an error field has a recognized value.
     Other(AnswerKind),
-    /// An error field with an unrecognized value.
+    /// An error field has an unrecognized value.
     UnknownError,
-    /// A success flag or a status that contains an unknown word.
+    /// A success flag or a status field holds an unrecognized word.
     UnknownFlag,
 }
 
 impl OutcomeSignal {
-    /// Returns the first unrecognized word that the user must define, because the outcome depends
-    /// on it. The word is either the value of a flag, or an error that looks like a rejection
-    /// although no status confirms the rejection.
+    /// Returns the first unrecognized word whose meaning the user must declare, because the outcome
+    /// depends on it. Every unrecognized word in a flag or a status field qualifies. An
+    /// unrecognized error qualifies if it looks like a rejection and no status field confirms the
+    /// rejection.
     pub fn unknown_word(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
@@ -133,9 +139,9 @@ impl OutcomeSignal {
         signals.into_iter().find(is_unknown).map(|(_, value)| value)
     }
 
-    /// Returns the first error that makes its operation indeterminate only because the error is
-    /// unrecognized. This excludes errors that mention a timeout or a similar word, which really
-    /// are indefinite.
+    /// Returns the first unrecognized error that makes its operation indeterminate. Skips errors
+    /// that contain a word such as "timeout", because an indeterminate outcome is correct for those
+    /// errors.
     pub fn unknown_error(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
@@ -168,21 +174,21 @@ impl OutcomeSignal {
                 }
             }
         }
-        // An unknown error makes the operation indeterminate, because the error may have occurred
-        // after the operation took effect.
+        // An unrecognized error may have occurred after the operation took effect. It therefore
+        // makes the operation indeterminate, unless a status field says that the operation failed.
         highest_priority_kind.max((has_error && !is_rejected).then_some(AnswerKind::Indeterminate))
     }
 }
 
 impl Transcript {
-    /// Classifies a response without regard to its operation. Returns `None` if the response is not
-    /// recognized, as is the case for a version number.
+    /// Classifies a response, regardless of which operation it belongs to. Returns `None` if the
+    /// response is not recognized, for example if it is a version number.
     pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
         self.answer_kind_in("", answer)
     }
 
-    /// Like `answer_kind`, but also applies the meanings that the user declared only for `scope`.
-    /// `scope` is the name of an operation or a field.
+    /// Like `answer_kind`, but also applies the meanings that the user declared specifically for
+    /// `scope`, which is the name of an operation or a field.
     pub(crate) fn answer_kind_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         self.dialect
             .declared_answer_kind(scope, answer)
@@ -202,8 +208,8 @@ impl Transcript {
             })
     }
 
-    /// Returns the outcome that `value` indicates, or `None` if it indicates none. The value comes
-    /// from the field `name`, whose meaning is `field`.
+    /// Returns what the value of one field indicates about the outcome, or `None` if it indicates
+    /// nothing. `name` is the field's name in the file, and `field` is its meaning.
     pub(super) fn signal(&self, name: &str, field: Field, value: &Value) -> Option<OutcomeSignal> {
         let answer_kind = || self.answer_kind_in(name, value);
         let as_flag = || match value.as_int() {
@@ -240,8 +246,8 @@ impl Transcript {
         })
     }
 
-    /// Returns the command-line options that reproduce the meanings inferred for the words and
-    /// field names in a response.
+    /// Returns command-line options that state what was inferred about the words and field names in
+    /// a response. With these options, the user can reproduce the same interpretation explicitly.
     pub(crate) fn inferred_options_for_response(
         &self,
         scope: &str,
@@ -270,8 +276,8 @@ impl Transcript {
         cli_options
     }
 
-    /// Like `inferred_options_for_response`, but for the value of the field `name`, whose meaning
-    /// is `field`. This also covers numeric status codes.
+    /// Like `inferred_options_for_response`, but for the value of one field, which may also be a
+    /// numeric status code. `name` is the field's name in the file, and `field` is its meaning.
     pub(super) fn inferred_options_for_field(
         &self,
         name: &str,
@@ -293,9 +299,9 @@ impl Transcript {
         }
     }
 
-    /// Returns the `--field` option that reproduces the meaning inferred for a field name inside a
+    /// Returns the `--field` option that states the inferred meaning of `name`, a field of a
     /// response. Returns `None` if no inference was needed, for example because the user declared
-    /// the field.
+    /// the field's meaning.
     pub(crate) fn inferred_option_for_name(&self, name: &str) -> Option<CliOption> {
         let (field, rank) = classify_field_name(name);
         CliOption::for_field(name, field, rank)
@@ -320,7 +326,8 @@ fn status_part(parts: &[Value]) -> Option<&Value> {
     }
 }
 
-/// Returns whether a text is a word rather than an identifier or a date. A word has no digits.
+/// Returns whether a text is a word, which here means that it is not empty and has no digits. This
+/// rule excludes IDs and dates.
 pub(super) fn is_word(text: &str) -> bool {
     !text.is_empty() && !text.contains(|c: char| c.is_ascii_digit())
 }
@@ -329,9 +336,10 @@ fn classify_text(text: &str) -> Option<AnswerKind> {
     if text.len() > MAX_MESSAGE_BYTES {
         return None;
     }
-    // The lookup ignores punctuation such as the `+` of Redis's `+OK`, but -1 must not match 1.
+    // `look_up` ignores punctuation, so that Redis's `+OK` matches `ok`. It would also match `-1`
+    // with `1`, which means success, so exclude negative numbers.
     let is_negative = text.parse::<i64>().is_ok_and(i64::is_negative);
-    // Maelstrom's replies have types such as `write_ok`.
+    // In Maelstrom's protocol, a successful reply has a type such as `write_ok`.
     let is_reply = text.strip_suffix("_ok").is_some_and(|request| {
         request != "not" && request.bytes().all(|byte| byte.is_ascii_lowercase())
     });
@@ -341,8 +349,9 @@ fn classify_text(text: &str) -> Option<AnswerKind> {
         .or(is_reply.then_some(AnswerKind::Success))
 }
 
-/// Returns the outcome that a word inside a text suggests. The result is used only to decide
-/// whether to ask the user, and never determines an outcome.
+/// Searches `text` for one of the `OUTCOME_WORDS`, and returns the outcome that the word suggests.
+/// The result never determines an operation's outcome. It only decides whether to ask the user what
+/// the text means.
 pub(crate) fn mentioned_outcome(text: &str) -> Option<AnswerKind> {
     OUTCOME_WORDS
         .iter()

@@ -1,5 +1,5 @@
-//! Expresses each decision about how to read a file as the equivalent command-line option of
-//! `eddy check`.
+//! `eddy check` must decide how to read a history file: for example, which field holds the time.
+//! This module formats each decision as the command-line option that would have the same effect.
 
 use std::borrow::Cow;
 
@@ -12,8 +12,9 @@ use crate::edn::Value;
 #[derive(Clone, Debug)]
 pub(crate) struct CliOption {
     pub option: String,
-    /// Whether the option was inferred, in which case `--strict` requires the user to pass it. This
-    /// is false if the user already passed the option, or if Jepsen's format implies it.
+    /// Whether the option was inferred from the file's contents. With `--strict`, the user must
+    /// pass such options explicitly. This is false if the user already passed the option, or if
+    /// Jepsen's format implies it.
     pub is_inferred: bool,
     /// The option's priority. Options with a higher rank come first on the command line, because
     /// the earlier option wins if two `--field` options assign the same meaning.
@@ -29,8 +30,9 @@ impl CliOption {
         }
     }
 
-    /// Returns the `--field` option that assigns a meaning (`field`) to the field called `name`.
-    /// Returns `None` if `--field` cannot express that meaning.
+    /// Returns the `--field` option that gives a meaning to one of the file's fields. `name` is the
+    /// field's name in the file, and `field` is the meaning. Returns `None` if `--field` cannot
+    /// express that meaning.
     pub(super) fn for_field(name: &str, field: Field, rank: Rank) -> Option<CliOption> {
         let (meaning, _) = FIELD_MEANINGS
             .iter()
@@ -68,9 +70,11 @@ pub(crate) fn format_option_value(value: &Value) -> String {
     }
 }
 
-/// Returns the option that defines the meaning of a server's response (an answer) within a scope,
-/// such as `--answer cas:fail=null`. The scope is an operation or a field name. If the scope is
-/// empty, the option applies everywhere.
+/// Formats an `--answer` option, which declares what a server's response (its *answer*) means. For
+/// example, `--answer cas:fail=null` says that the answer `null` to a `cas` means failure.
+///
+/// `scope` limits the option to one operation, such as `cas`, or to one field. If `scope` is empty,
+/// the option applies everywhere.
 pub(crate) fn format_answer_option(scope: &str, answer_kind: AnswerKind, answer: &Value) -> String {
     let (meaning, _) = ANSWER_MEANINGS
         .iter()
@@ -84,7 +88,8 @@ pub(crate) fn format_answer_option(scope: &str, answer_kind: AnswerKind, answer:
     )
 }
 
-/// Formats an option, quoted for a shell: `--answer fail=nope`, `--answer 'fail=not now'`.
+/// Formats the option `--name meaning=word`, with shell quotes where needed. Examples are
+/// `--answer fail=nope` and `--answer 'fail=not now'`.
 pub(crate) fn option(name: &str, meaning: &str, word: &str) -> String {
     let mut argument = Cow::from(format!("{meaning}={word}"));
     if !argument

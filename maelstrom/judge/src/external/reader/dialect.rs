@@ -1,5 +1,9 @@
 //! Defines a history file's *dialect*: the meanings of its field names, entry types, operation
-//! names and responses. The code and the command line call a response an *answer*.
+//! names and responses. The user can *declare* a meaning, and the file reader *infers* the others.
+//!
+//! An *entry* is one record of the file, such as an invocation or a completion. The enum `Field`
+//! lists the meanings that a field of an entry can have, such as "process" or "key". Identifiers
+//! and command-line options use the word *answer* for a response.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +15,7 @@ use super::field::{Field, Rank};
 use crate::edn::Value;
 use crate::history::Kind;
 
-/// The meanings that a field can be given.
+/// The meanings that the `--field` option can give to a field.
 pub(super) const FIELD_MEANINGS: [(&str, Field); 22] = [
     ("type", Field::Kind),
     ("process", Field::Process),
@@ -37,10 +41,11 @@ pub(super) const FIELD_MEANINGS: [(&str, Field); 22] = [
     ("ignore", Field::Ignored),
 ];
 
-/// The `--field` meaning for a field that holds only arguments, never responses.
+/// The meaning that marks a field as holding only the arguments of operations, never their
+/// responses.
 pub(super) const ARGUMENT_MEANING: &str = "argument";
 
-/// The meanings that a response can be given.
+/// The meanings that the `--answer` option can give to a response.
 pub(super) const ANSWER_MEANINGS: [(&str, AnswerKind); 5] = [
     ("ok", AnswerKind::Success),
     ("fail", AnswerKind::Failure),
@@ -49,6 +54,7 @@ pub(super) const ANSWER_MEANINGS: [(&str, AnswerKind); 5] = [
     ("value", AnswerKind::Data),
 ];
 
+/// The meanings that the `--type` option can give to a value of the `type` field.
 const TYPES: [(&str, Kind); 4] = [
     ("invoke", Kind::Invoke),
     ("ok", Kind::Ok),
@@ -56,8 +62,8 @@ const TYPES: [(&str, Kind); 4] = [
     ("info", Kind::Info),
 ];
 
-/// The meanings of the names and words in one file. Explicit settings take precedence over the
-/// reader's inferences.
+/// The meanings of the names and words in one history file. A meaning that is declared with a
+/// `set_*` method takes precedence over an inferred meaning.
 ///
 /// ```
 /// use eddy_judge::history::{Dialect, Transcript};
@@ -73,28 +79,30 @@ const TYPES: [(&str, Kind); 4] = [
 pub struct Dialect {
     fields: BTreeMap<String, FieldMeaning>,
     types: BTreeMap<String, Kind>,
+    /// Maps the file's operation names to the names that the checker uses.
     operations: BTreeMap<String, String>,
     answers: Vec<AnswerMeaning>,
-    /// The meaning of the answer field (the field that holds the response) for individual
-    /// operations. It is `Field::Status` if the field only gives the outcome, and `Field::Answer`
-    /// if it holds a result.
+    /// The *answer field* is the field that holds responses, and its meaning can differ between
+    /// operations. Each pair gives an operation name and the meaning for that operation. The
+    /// meaning is `Field::Status` if the field gives only the outcome, and `Field::Answer` if it
+    /// holds a result.
     answer_fields: Vec<(String, Field)>,
     order: Option<Order>,
     is_order_declared: bool,
-    /// The command-line options that reproduce this dialect, in the order in which they were set or
-    /// inferred.
+    /// The command-line options that reproduce this dialect, in the order in which they were
+    /// declared or inferred.
     cli_options: Vec<CliOption>,
 }
 
-/// The criterion that determines the chronological order of a file's entries.
+/// The sort key that puts a file's entries in chronological order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Order {
-    /// The position in the file.
+    /// Each entry's position in the file.
     File,
-    /// The index field.
+    /// Each entry's index field.
     Index,
-    /// The timestamps.
+    /// Each entry's timestamp.
     Time,
 }
 
@@ -107,33 +115,36 @@ impl Order {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FieldMeaning {
     pub field: Field,
-    /// The confidence in the meaning. Of two fields with the same meaning, the higher rank wins.
+    /// The confidence in this meaning. If two fields have the same meaning, the field with the
+    /// higher rank is used.
     pub rank: Rank,
     /// Whether the field holds only arguments, never responses.
     pub is_argument: bool,
-    /// The order in which this field was defined. Of two fields with the same meaning and rank, the
-    /// earlier one wins.
+    /// The number of fields that were defined before this one. If two fields have the same meaning
+    /// and rank, the field that was defined first is used.
     pub definition_order: u32,
 }
 
 #[derive(Clone, Debug)]
 struct AnswerMeaning {
-    /// The operation or status field to which the meaning applies, or `None` for all.
+    /// The name of the operation or status field that this meaning is limited to, or `None` if the
+    /// meaning applies everywhere.
     scope: Option<String>,
     word: String,
     answer_kind: AnswerKind,
 }
 
 impl Dialect {
-    /// Sets the meaning of the field `name`: `type`, `process`, `f`, `value`, `argument`, `answer`,
-    /// `key`, `from`, `to`, `status`, `success`, `failure`, `indeterminate`, `found`, `condition`,
-    /// `error`, `index`, `time`, `start`, `end`, `duration`, or `ignore` for none.
+    /// Declares the meaning of the field `name`. `meaning` is one of `type`, `process`, `f`,
+    /// `value`, `argument`, `answer`, `key`, `from`, `to`, `status`, `success`, `failure`,
+    /// `indeterminate`, `found`, `condition`, `error`, `index`, `time`, `start`, `end` and
+    /// `duration`. It can also be `ignore`, which marks the field as irrelevant.
     ///
     /// If several fields have the meaning `key`, they form a composite key.
     ///
     /// The field that holds the responses may hold a status for some operations and a result for
-    /// others. To set its meaning for one operation, prefix `status` or `answer` with that
-    /// operation, as in `read:status`.
+    /// others. To declare its meaning for one operation only, pass `OPERATION:status` or
+    /// `OPERATION:answer`, for example `read:status`.
     ///
     /// # Errors
     ///
@@ -160,12 +171,13 @@ impl Dialect {
         Ok(())
     }
 
-    /// Sets the meaning of a response: `ok` (took effect), `fail` (definitely did not take effect),
-    /// `info` (indeterminate), `empty` (a read found nothing), or `value` (an ordinary value).
+    /// Declares the meaning of the response `answer`. `meaning` is one of `ok` (took effect),
+    /// `fail` (definitely did not take effect), `info` (indeterminate), `empty` (a read found
+    /// nothing) and `value` (an ordinary value). To limit the meaning to one operation or status
+    /// field, put that name in front, as in `cas:fail`.
     ///
-    /// In `answer`, a string is given without quotes, and a trailing `*` matches any suffix. To
-    /// limit `meaning` to one operation or status field, prefix it with that name, as in
-    /// `cas:fail`.
+    /// If the response is a string, pass it without quotes. A trailing `*` in `answer` matches any
+    /// suffix.
     ///
     /// # Errors
     ///
@@ -188,7 +200,8 @@ impl Dialect {
         Ok(())
     }
 
-    /// Sets the meaning of a value of the `type` field: `invoke`, `ok`, `fail` or `info`.
+    /// Declares the meaning of `word`, a value of the `type` field. `meaning` is one of `invoke`,
+    /// `ok`, `fail` and `info`.
     ///
     /// # Errors
     ///
@@ -203,9 +216,9 @@ impl Dialect {
         Ok(())
     }
 
-    /// Maps `name`, the file's name for an operation or a micro-operation of a transaction, to the
-    /// model's name `meaning`, such as `add` or `r`. Operations that are mapped to `ignore` are
-    /// dropped.
+    /// Declares the meaning of `name`, which is the file's name for an operation or for a
+    /// micro-operation in a transaction. `meaning` is the name that the checker uses, such as `add`
+    /// or `r`. If `meaning` is `ignore`, the operations with this name are dropped.
     ///
     /// # Errors
     ///
@@ -218,7 +231,7 @@ impl Dialect {
         Ok(())
     }
 
-    /// Sets how the entries are ordered.
+    /// Declares how the entries are put in chronological order.
     pub fn set_order(&mut self, order: Order) {
         (self.order, self.is_order_declared) = (Some(order), true);
         self.record_declared_option(order.option());
@@ -265,7 +278,8 @@ impl Dialect {
             .extend(CliOption::for_field(name, field, rank));
     }
 
-    /// Replaces the meaning that was inferred from the name of a field.
+    /// Gives the field `name` a new meaning, which replaces the meaning that was inferred from its
+    /// name.
     pub(super) fn revise_field(&mut self, name: &str, field: Field) {
         let meaning = self.fields.get_mut(name).expect("the field has a meaning");
         let previous_option = CliOption::for_field(name, meaning.field, meaning.rank)
@@ -277,8 +291,9 @@ impl Dialect {
         meaning.field = field;
     }
 
-    /// Sets the inferred order, unless an order is already set. `is_nonstandard` is true if Jepsen's
-    /// format implies a different order.
+    /// Sets the inferred order, unless an order is already set. `is_nonstandard` is true if the
+    /// file would be ordered differently under Jepsen's conventions. In that case, this method also
+    /// records an `--order` option.
     pub(super) fn infer_order(&mut self, order: Order, is_nonstandard: bool) {
         if self.order.is_none() {
             self.order = Some(order);
@@ -287,8 +302,9 @@ impl Dialect {
         }
     }
 
-    /// Treats the answer field, which is called `name`, as a status for `operation`. Does nothing
-    /// if the user already set the field's meaning for that operation.
+    /// Records the inference that the answer field holds only a status for `operation`. `name` is
+    /// the field's name in the file. Does nothing if the field already has a meaning for that
+    /// operation.
     pub(super) fn infer_status_in_answer(&mut self, operation: &str, name: &str) {
         if self.answer_field_meaning(operation).is_none() {
             self.answer_fields
@@ -301,7 +317,8 @@ impl Dialect {
         }
     }
 
-    /// Sets the inferred meaning of a value of the `type` field, unless it already has a meaning.
+    /// Sets the inferred meaning of `word`, a value of the `type` field. Does nothing if the word
+    /// already has a meaning.
     pub(super) fn infer_type(&mut self, word: &Value, kind: Kind) {
         if self.entry_kind(word).is_none() {
             let word = format_option_value(word);
@@ -312,7 +329,7 @@ impl Dialect {
         }
     }
 
-    /// Makes a field part of the key, overriding any previous meaning.
+    /// Gives the field `name` the meaning `key`, and overrides any previous meaning.
     pub(super) fn set_key(&mut self, name: &str) {
         self.insert_field(name, Field::Key, Rank::Declared, false);
     }
@@ -365,7 +382,8 @@ impl Dialect {
         self.types.values().any(|kind| *kind == Kind::Invoke)
     }
 
-    /// Returns whether the answer field is a status for this operation.
+    /// Returns whether the answer field holds only a status for this operation, rather than a
+    /// result.
     pub(super) fn is_answer_a_status(&self, operation: &str) -> bool {
         self.answer_field_meaning(operation) == Some(Field::Status)
     }
@@ -377,7 +395,8 @@ impl Dialect {
         matching_entry.map(|(_, field)| *field)
     }
 
-    /// Returns the entry type that a value of the `type` field denotes.
+    /// Returns the entry type that `word` denotes, where `word` is a value of the `type` field. If
+    /// the word has no meaning as a type, falls back to its declared meaning as a response.
     pub(super) fn entry_kind(&self, word: &Value) -> Option<Kind> {
         let answer = || {
             word.as_name()
@@ -390,8 +409,8 @@ impl Dialect {
             .or_else(answer)
     }
 
-    /// Returns the model's name for an operation or a micro-operation, or `name` itself if there is
-    /// no mapping. The lookup ignores case.
+    /// Returns the name that the checker uses for an operation or a micro-operation, or `name`
+    /// itself if there is no mapping. The lookup ignores case.
     pub(crate) fn map_operation<'a>(&'a self, name: &'a str) -> &'a str {
         let mut operations = self.operations.iter();
         let case_insensitive_match = || {
@@ -411,13 +430,15 @@ impl Dialect {
         !self.operations.is_empty()
     }
 
-    /// Returns the meaning that the user set for a response in all scopes.
+    /// Returns the meaning that the user declared for a response. Ignores declarations that are
+    /// limited to one operation or status field.
     pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
         self.declared_answer_kind("", answer)
     }
 
-    /// Returns the meaning that the user set for a response within `scope`, which is an operation
-    /// or a status field.
+    /// Returns the meaning that the user declared for a response. Also considers the declarations
+    /// that are limited to `scope`, which is the name of an operation or a status field. If several
+    /// declarations match, the most specific one wins.
     pub(crate) fn declared_answer_kind(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         if self.answers.is_empty() {
             return None;
@@ -462,6 +483,7 @@ fn parse_meaning<T: Copy>(meanings: &[(&str, T)], meaning: &str) -> Result<T> {
     })
 }
 
+/// Strips the leading colon of an EDN keyword such as `:ok`.
 pub(super) fn without_colon(word: &str) -> &str {
     word.strip_prefix(':').unwrap_or(word)
 }

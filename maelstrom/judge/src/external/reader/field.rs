@@ -7,63 +7,70 @@ use crate::edn::{Cells, look_up, normalize_name};
 /// The meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Field {
-    /// The type of the entry: an invocation, or the outcome of a completion.
+    /// The type of the entry, such as `invoke`, `ok`, `fail` or `info`.
     Kind,
     Process,
     Function,
     /// The argument in an invocation, or the result in a completion.
     Value,
-    /// The response, if the file does not put it in the `Value` field.
+    /// The operation's response, in files that keep the response separate from the `Value` field.
     Answer,
-    /// The key that identifies the object, such as a register or a queue, on which the operation
-    /// acts.
+    /// The key of the object that the operation acts on. The object could be a register or a queue,
+    /// for example.
     Key,
-    /// A field such as `name` or `topic`, which probably identifies the object. It is used as the
-    /// key only if the file has no other key, or if the user declares it.
+    /// A field that probably identifies the object, such as `name` or `topic`. It serves as the key
+    /// if the file has no other key field, or if the user declares it to be the key.
     Label,
     Time,
-    /// `Start`, `End` and `Duration` give the timing of an entry that holds both an invocation and
-    /// its completion.
+    /// The time of the invocation. `Start`, `End` and `Duration` occur in files that record an
+    /// invocation and its completion in a single entry.
     Start,
+    /// The time of the completion.
     End,
+    /// The time from the invocation to the completion.
     Duration,
-    /// The outcome of an operation that returned, as a word or a code.
+    /// The outcome of a completed operation, given as a word or a numeric code.
     Status,
-    /// This variant and the next three are boolean flags: the operation succeeded, failed, is
-    /// indeterminate, or found a value.
+    /// A flag that is true if the operation succeeded.
     Success,
+    /// A flag that is true if the operation failed.
     Failure,
+    /// A flag that is true if the operation's outcome is unknown.
     Indeterminate,
+    /// A flag that is true if the operation found a value.
     Found,
-    /// A success flag that applies only to locks and compare-and-set. Some tools also write this
-    /// field for other operations, where it is always false and means nothing.
+    /// A flag, such as `acquired` or `swapped`, that is true if a lock operation or a
+    /// compare-and-set succeeded. Some files also have this field in other operations. There it is
+    /// always false and means nothing.
     Condition,
     /// The error, if any.
     Error,
-    /// `Expected` and `Replacement` are the old and the new value of a compare-and-set.
+    /// The value that a compare-and-set expects to find.
     Expected,
+    /// The value that a compare-and-set writes.
     Replacement,
     Index,
-    /// An EDN copy of the entry, which Eddy includes in its JSON output.
+    /// A copy of the entry in EDN. Eddy, this project's test harness, adds such a copy when it
+    /// writes a history as JSON.
     Edn,
-    /// A field that is known not to affect the verdict. The entry keeps the field's name and value.
+    /// A field that is known to be irrelevant to the verdict. Its name and value are preserved.
     Ignored,
-    /// A field whose meaning is unknown. The entry keeps the field's name and value.
+    /// A field whose meaning is unknown. Its name and value are preserved.
     Other,
 }
 
-/// The number of meanings.
+/// The number of variants of `Field`.
 pub(super) const FIELD_COUNT: usize = Field::Other as usize + 1;
 
-/// The confidence in the meaning of a field name. If two fields have the same meaning, the higher
-/// rank wins.
+/// The confidence that a field name has a given meaning. The variants go from lowest to highest. If
+/// two fields of an entry have the same meaning, the field with the higher rank is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rank {
     /// The name often means something else.
     Fallback,
-    /// The name, such as `args`, is used only for arguments, never for responses.
+    /// The name, such as `args`, can stand for an operation's arguments but not for its response.
     Argument,
-    /// The name is a common alternative to Jepsen's.
+    /// The name is a common synonym for the name that Jepsen uses.
     Common,
     /// The name is the one that Jepsen uses.
     Jepsen,
@@ -76,14 +83,16 @@ pub(crate) enum Rank {
 pub(super) struct ResolvedField {
     pub field: Field,
     pub rank: Rank,
-    /// The order in which the `Dialect` (the file's mapping from names to meanings) defined this
-    /// field. Of two fields with the same meaning and rank, the earlier one wins.
+    /// The position of this name among the definitions in the `Dialect`, which maps a file's field
+    /// names to meanings. If two fields have the same meaning and rank, the field that was defined
+    /// first is used.
     pub definition_order: u32,
     /// Whether the field holds only arguments, never responses.
     pub is_argument: bool,
-    /// The length of the time unit in nanoseconds, if the name includes a unit, as `start_ms` does.
+    /// The number of nanoseconds per time unit, or `None` if the name includes no unit. For
+    /// example, the value is 1,000,000 for `start_ms`.
     pub unit_nanos: Option<i64>,
-    /// The interned name.
+    /// The ID of the interned field name.
     pub name: u32,
 }
 
@@ -110,7 +119,8 @@ impl ResolvedField {
     }
 }
 
-/// The unit suffixes of time fields, with their lengths in nanoseconds.
+/// The time units that can end a field name. Each unit has its length in nanoseconds and a
+/// space-separated list of spellings.
 pub(super) const TIME_UNITS: [(i64, &str); 4] = [
     (1, "nanoseconds nanos nano ns"),
     (1_000, "microseconds micros micro us µs"),

@@ -1,4 +1,7 @@
-//! Converts between a `Transcript`, the reader's compact representation, and a `History`.
+//! Converts between a `Transcript` and a `History`. A `Transcript` is the compact form in which the
+//! entries of a history file are stored after parsing.
+//!
+//! In this file, a *step* is a micro-operation, such as one read within a transaction.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -8,7 +11,8 @@ use super::{Dialect, Entry, Timestamp, Transcript};
 use crate::edn::{Cell, Value};
 use crate::history::{History, Kind, Operation, Process};
 
-/// The most common function names, which are borrowed instead of allocated.
+/// The most common function names. An operation can borrow one of these names instead of allocating
+/// a string.
 const COMMON_FUNCTION_NAMES: [&str; 16] = [
     "read",
     "write",
@@ -29,14 +33,17 @@ const COMMON_FUNCTION_NAMES: [&str; 16] = [
 ];
 
 impl Transcript {
-    /// Returns the operations as a history. If a completion has both a value and a separate
-    /// response field, such as `result`, both stay as they are in the file. An operation that the
-    /// file records in a single entry always gets its response as its value.
+    /// Converts the transcript to a history.
+    ///
+    /// A completion in the file may have both a value and a separate response field, such as
+    /// `result`. The history normally keeps these two fields as they are. The exception is a file
+    /// that records an invocation and its completion in a single entry. For such a file, the
+    /// response becomes the completion's value.
     pub fn to_history(&self) -> History {
         self.build_history(self.has_single_entry_operations)
     }
 
-    /// Returns the operations as a history in which the value of each completion is its response.
+    /// Converts the transcript to a history, and always uses a completion's response as its value.
     pub(crate) fn to_history_with_responses(&self) -> History {
         self.build_history(true)
     }
@@ -46,8 +53,9 @@ impl Transcript {
         let mut history = History::default();
         for entry in &self.entries {
             let f = function_name(self.cells.interned_text(entry.function));
-            // If the file has a separate response field (`Field::Answer`), `apply_answers` has
-            // swapped that field with `value`. The field therefore holds the original `value`.
+            // `Field::Answer` is the separate response field, if the file has one. An earlier pass,
+            // `apply_answers`, swapped that field with `entry.value`. So `entry.value` now holds
+            // the response, and the answer field holds the original value.
             let answer_field = self.field_value(entry, Field::Answer);
             let restores_original_value = !responses_as_values
                 && !answer_field.is_nil_or_absent()
@@ -83,7 +91,7 @@ impl Transcript {
         history
     }
 
-    /// Converts an entry to an operation, without additional fields such as `error`.
+    /// Converts an entry to an operation. Leaves out optional fields such as `error`.
     pub(crate) fn operation(&self, entry: &Entry, f: Cow<'static, str>, value: Value) -> Operation {
         Operation {
             index: entry.index as usize,
@@ -98,8 +106,8 @@ impl Transcript {
         }
     }
 
-    /// Appends an operation from a `History` as it is, without inferring the meanings of its
-    /// fields.
+    /// Appends an operation that comes from a `History`. The operation is already in the standard
+    /// format, so the meanings of its fields need not be inferred.
     pub(super) fn push_operation(&mut self, operation: &Operation) {
         let cells = &mut self.cells;
         let client = match operation.process {
@@ -134,8 +142,8 @@ impl Transcript {
         self.entries.push(entry);
     }
 
-    /// Returns whether the `send` operations of a Kafka-style log use numbers as keys. The results
-    /// of polls cannot show this, because they are JSON objects, whose keys are always strings.
+    /// Returns whether a Kafka-style log has numeric keys, judging by its `send` operations. Polls
+    /// cannot reveal this: their results are JSON objects, in which every key is a string.
     fn has_numeric_log_keys(&self) -> bool {
         let is_send_with_numeric_key = |step: &Cell| match self.cells.as_seq(*step) {
             Some([name, key, ..]) => {
@@ -161,7 +169,7 @@ fn function_name(name: &str) -> Cow<'static, str> {
     }
 }
 
-/// Renames the steps (micro-operations) of a transaction as the user specified with `--operation`.
+/// Renames the steps of a transaction according to the user's `--operation` options.
 fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     let Some(steps) = value.as_seq() else {
         return value;
@@ -188,9 +196,9 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     )
 }
 
-/// Restores what JSON cannot represent in the steps of a transaction or a log operation. The name
-/// of each step becomes a lowercase keyword. If `has_numeric_keys` is true, map keys become
-/// numbers.
+/// Restores the EDN types that JSON lacks. This applies to `txn`, `send` and `poll` operations,
+/// whose `value` is a list of steps. The name of each step becomes a lowercase keyword. If
+/// `has_numeric_keys` is true, the keys of maps become numbers.
 fn with_keywords(f: &str, value: Value, has_numeric_keys: bool) -> Value {
     let step_list_functions = ["txn", "send", "poll"];
     let Some(steps) = value.as_seq().filter(|_| {
@@ -213,7 +221,8 @@ fn with_keywords(f: &str, value: Value, has_numeric_keys: bool) -> Value {
     }))
 }
 
-/// Converts the keys in the result of a poll back to the numbers that the sends used.
+/// Converts the keys in a poll's result from strings to numbers, so that they match the keys of the
+/// `send` operations.
 fn with_numeric_keys(logs: &Value) -> Value {
     let parse_number = |key: &Value| key.as_str().and_then(Value::integer);
     let entries = logs.as_map().into_iter().flatten();

@@ -5,12 +5,13 @@
 //! entry that holds both the start time and the end time. The reader has three stages:
 //!
 //! 1. Module [`parse`] turns text into a table of names and values.
-//! 2. Module [`infer`] fills in the gaps in the user's [`Dialect`], which assigns a meaning to each
-//!    field name and status word (such as `"OK"` or `"busy"`).
+//! 2. Module [`infer`] completes the [`Dialect`] by inferring whatever the user has not specified.
+//!    A dialect assigns a meaning to each field name and to each status word (such as `"OK"` or
+//!    `"busy"`).
 //! 3. Module [`apply`] interprets the table according to that dialect.
 //!
-//! The result has the structure of a Jepsen history, but takes a quarter of the memory of a
-//! [`History`].
+//! The resulting transcript has the structure of a Jepsen history, but needs only a quarter as much
+//! memory as a [`History`].
 
 mod answer;
 mod apply;
@@ -51,18 +52,19 @@ pub struct Transcript {
     /// The storage for all values and interned names. A `Cell` is a compact handle for one value.
     pub(crate) cells: Cells,
     pub(crate) entries: Vec<Entry>,
-    /// The additional fields of all entries, that is, the fields that `Entry` has no member for.
-    /// The fields of each entry are adjacent.
+    /// The *additional fields* of all entries. These are the fields in the file that have no
+    /// counterpart in the struct `Entry`. The fields of one entry are stored consecutively.
     extra: Vec<ExtraField>,
     /// The assumptions that the reader made about the file, as sentences without a final period.
     notes: Vec<String>,
-    /// A description of a problem that prevents any verdict.
+    /// Describes a problem that makes the file impossible to check, if there is one.
     pub(crate) fatal_problem: Option<String>,
-    /// A message that asks the user to define an unrecognized response, and suggests options for
-    /// doing so. Operations with that response are treated as indeterminate.
+    /// A message for the user about a response that the reader did not recognize. The message
+    /// suggests command-line options that define the response. Operations with an unrecognized
+    /// response are treated as indeterminate.
     pub(crate) unknown_response_hint: Option<String>,
-    /// The line of the first entry whose order had to be guessed, because operations began and
-    /// ended at the same time.
+    /// The line number of the first entry whose position had to be guessed because of a tie. In a
+    /// *tie*, one operation ends at exactly the time when another begins.
     pub(crate) first_ambiguous_tie: Option<u32>,
     /// Whether the file has only completions, and therefore no real-time order.
     pub(crate) lacks_invocations: bool,
@@ -70,10 +72,11 @@ pub struct Transcript {
     has_single_entry_operations: bool,
     /// Whether any single-entry operation has an end time.
     has_end_times: bool,
-    /// Whether `Entry::value` comes from an argument-only field, such as `args`, and so cannot be a
-    /// response.
+    /// Whether `Entry::value` was read from a field that holds only arguments, such as `args`. If
+    /// so, the value cannot be a response.
     values_are_arguments: bool,
-    /// Whether a field explicitly marks some operation as having found no value.
+    /// Whether the file explicitly marks any operation as "not found", for example with
+    /// `found: false`.
     pub(crate) has_explicit_not_found: bool,
     /// The interned name of the time field.
     time_field_name: u32,
@@ -81,51 +84,57 @@ pub struct Transcript {
     has_extra_field: [bool; field::FIELD_COUNT],
     pub(crate) dialect: Dialect,
     pub(crate) is_json: bool,
-    /// Whether the micro-operations (steps) of transactions may be spelled differently than in
-    /// Jepsen, for example in uppercase.
+    /// Whether the steps (micro-operations) of transactions may deviate from Jepsen's spelling, for
+    /// example by using uppercase.
     has_nonstandard_steps: bool,
     time_normalizer: time::TimeNormalizer,
-    /// The line numbers of the skipped maps, such as headers, that are not operations.
+    /// The line numbers of the skipped maps. The reader skips any map (JSON object) that is not an
+    /// operation, such as a file header.
     skipped_lines: Vec<u32>,
-    /// If the first skipped map contains a nested list of operations, the `jq` path to that list.
+    /// A skipped map at the start of the file may contain a nested list of operations. If so, this
+    /// is the `jq` path to that list.
     nested_entries_path: Option<String>,
-    /// Caches of the values seen so far in the type field and the function field.
+    /// Caches the `Kind` for each distinct value of the entries' type field.
     kind_cache: Vec<(Cell, Option<Kind>)>,
+    /// Caches the interned name for each distinct value of the entries' function field.
     function_cache: Vec<(Cell, u32)>,
 }
 
 /// The invocation or the completion of an operation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entry {
-    /// The process. After process numbers have been assigned, an integer denotes a client, and any
-    /// other value denotes the nemesis.
+    /// The process. At first, this is the value from the file. The reader later numbers the
+    /// clients, and from then on any non-integer value denotes the nemesis.
     pub process: Cell,
     pub value: Cell,
     pub timestamp: Timestamp,
     /// The interned name of the function (Jepsen's `:f`), such as `read`.
     pub function: u32,
+    /// The index that the file gives this entry, or `NO_INDEX`.
     pub index: u32,
     line: u32,
     /// The position of this entry's first additional field in `Transcript::extra`, or `u32::MAX` if
     /// the entry has none.
     extra_start: u32,
-    /// An ID that links the invocation and the completion of a single-entry operation.
+    /// The reader splits a single-entry operation into an invocation and a completion. Both get the
+    /// same ID, so that they can be paired again.
     operation_id: u32,
     pub kind: Option<Kind>,
-    /// Whether this is a single-entry operation without a separate response field. Its `value` may
-    /// then be either the argument or the response.
+    /// Whether this entry comes from a single-entry operation that has no separate response field.
+    /// `value` may then be either the argument or the response.
     pub has_single_value: bool,
-    /// Whether a field marks the operation as having found nothing, regardless of `value`.
+    /// Whether the file explicitly marks this operation as "not found". If so, `value` is
+    /// irrelevant.
     pub found_nothing: bool,
 }
 
 /// Keeps `Entry` small, because a history can have millions of entries.
 const _: () = assert!(size_of::<Entry>() <= 48);
 
-/// An additional field, which not every entry has.
+/// An additional field of an entry. See `Transcript::extra`.
 #[derive(Clone, Copy, Debug)]
 struct ExtraField {
-    /// Identifies the entry to which this field belongs: it equals that entry's `extra_start`.
+    /// The `extra_start` of the entry that this field belongs to.
     entry_start: u32,
     /// The meaning of the field.
     field: Field,
@@ -142,8 +151,8 @@ impl Entry {
 }
 
 impl Transcript {
-    /// Returns one note for each assumption that the reader made about an ambiguous file. A note
-    /// explains how to override the assumption, and is a sentence without a final period.
+    /// Returns one note for each assumption that the reader made about an ambiguous file. Each note
+    /// also explains how to override the assumption. Notes are sentences without a final period.
     pub fn notes(&self) -> &[String] {
         &self.notes
     }
@@ -166,8 +175,8 @@ impl Transcript {
         self.entries.is_empty()
     }
 
-    /// Returns whether the file is in Jepsen's format, in which additional fields are only
-    /// informational.
+    /// Returns whether the file is in Jepsen's format. In that format, additional fields do not
+    /// affect the meaning of an entry.
     pub(crate) fn is_jepsen_format(&self) -> bool {
         !self.is_json && !self.has_single_entry_operations
     }
@@ -179,14 +188,14 @@ impl Transcript {
             .any(|field| self.has_extra_field[*field as usize])
     }
 
-    /// Returns the value of the entry's additional field with the given meaning, or `Cell::ABSENT`
-    /// if there is no such field.
+    /// Finds the entry's additional field that has the given meaning, and returns its value.
+    /// Returns `Cell::ABSENT` if there is no such field.
     pub(crate) fn field_value(&self, entry: &Entry, meaning: Field) -> Cell {
         let position = self.field_position(entry, meaning);
         position.map_or(Cell::ABSENT, |position| self.extra[position].value)
     }
 
-    /// Returns the name of the entry's additional field with the given meaning.
+    /// Finds the entry's additional field that has the given meaning, and returns its name.
     pub(crate) fn field_name_for(&self, entry: &Entry, meaning: Field) -> Option<&str> {
         Some(
             self.cells
@@ -210,8 +219,8 @@ impl Transcript {
             .take_while(move |field| field.entry_start == first)
     }
 
-    /// Stores the additional fields of an entry, and returns the position of the first, or
-    /// `u32::MAX` if there are none.
+    /// Appends the additional fields of an entry to `extra`. Returns the position of the first
+    /// appended field, or `u32::MAX` if `fields` is empty.
     fn push_extra_fields(&mut self, fields: impl Iterator<Item = (ResolvedField, Cell)>) -> u32 {
         let first = self.extra.len() as u32;
         for (ResolvedField { field, name, .. }, value) in fields {
@@ -232,7 +241,7 @@ impl Transcript {
 }
 
 impl From<&History> for Transcript {
-    /// Converts a history as it is, without inferring a dialect.
+    /// Converts a history directly, without inferring a dialect.
     fn from(history: &History) -> Transcript {
         let mut transcript = Transcript::default();
         history

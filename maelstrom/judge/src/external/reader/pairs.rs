@@ -1,5 +1,5 @@
-//! Pairs invocations with completions, and makes copies of a transcript (a parsed history) in which
-//! more operations are concurrent.
+//! Pairs the invocations and completions of a *transcript* (a parsed history). Also creates relaxed
+//! copies of a transcript, in which more operations are concurrent.
 
 use foldhash::HashMap;
 
@@ -11,9 +11,9 @@ use crate::history::Kind;
 /// completion, and vice versa. An unmatched entry is its own counterpart. Also returns whether each
 /// client alternates between invocations and completions.
 ///
-/// `are_clients_numbered` is false until the reader has told clients apart from the nemesis. An
-/// `info` entry without an invocation may then belong to the nemesis, so it does not count as a
-/// break in the alternation.
+/// `are_clients_numbered` says whether the clients have been assigned their numbers. Until then,
+/// their entries cannot be told apart from the entries of the nemesis. So if the flag is false, an
+/// `info` entry without an invocation is allowed, because it may belong to the nemesis.
 pub(super) fn pairs(entries: &[Entry], are_clients_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
     let mut open_invocations: HashMap<u64, u32> = HashMap::default();
@@ -36,8 +36,9 @@ pub(super) fn pairs(entries: &[Entry], are_clients_numbered: bool) -> (Vec<u32>,
     (counterparts, is_well_formed)
 }
 
-/// Returns a unique client ID for the operation at `position`, so that the operation may overlap
-/// with others from its original client.
+/// Returns a client ID that only the operation at `position` uses. A client runs one operation at a
+/// time, so two operations can overlap only if their client IDs differ. The ID is returned as a
+/// `Cell`, a compact handle to a value.
 pub(super) fn dedicated_client(position: usize) -> Cell {
     Cell::int(position as i64).expect("the position of an entry fits in a cell")
 }
@@ -48,8 +49,9 @@ impl Transcript {
         pairs(&self.entries, true)
     }
 
-    /// Adds invocations to a transcript that has only completions. If a single client performed all
-    /// operations, they stay sequential. Otherwise they all become concurrent.
+    /// Returns a copy of this transcript with an invocation added for each entry. This transcript
+    /// must have only completions. If a single client performed all operations, the operations stay
+    /// sequential. Otherwise they all become concurrent.
     pub(crate) fn with_invocations(&self) -> Transcript {
         let is_sequential = self.entries.is_sorted_by(|a, b| a.process == b.process);
         let mut transcript = self.clone();
@@ -76,8 +78,9 @@ impl Transcript {
         transcript
     }
 
-    /// Returns a copy in which two operations are concurrent if one ends at exactly the time that
-    /// the other begins. Each operation gets its own client.
+    /// Returns a copy in which operations with tied timestamps overlap. That is, if one operation
+    /// ends at the instant at which another begins, the two become concurrent. Each operation gets
+    /// its own client.
     pub(crate) fn with_concurrent_ties(&self) -> Transcript {
         let mut transcript = self.clone();
         let (counterparts, _) = self.pairs();

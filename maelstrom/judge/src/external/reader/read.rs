@@ -1,5 +1,8 @@
-//! Reads a history file into a transcript by running the reader's three stages: parsing the text,
-//! inferring the dialect (the meanings of field names and status words), and applying the dialect.
+//! Reads a history file into a `Transcript`, which holds the file's entries in compact form.
+//!
+//! Reading has three stages. The first stage parses the text. The second infers the file's
+//! *dialect*, which defines what its field names and status values mean. The third uses the dialect
+//! to interpret the entries.
 
 use std::io::Read;
 use std::path::Path;
@@ -11,50 +14,50 @@ use super::{Dialect, Field, Transcript, apply, infer};
 use crate::edn::Notation;
 
 impl Transcript {
-    /// Reads a file; see [`Transcript::read`].
+    /// Reads a history file. See [`Transcript::read`] for the formats.
     ///
     /// # Errors
     ///
-    /// Returns an error if the file cannot be read or parsed. The error names the file, the line
-    /// and the expected input.
+    /// Returns an error if the file cannot be read or parsed. The error message gives the file
+    /// name, the line number and the expected input.
     pub fn read_file(path: &Path) -> Result<Transcript> {
         Transcript::read_file_in(&Dialect::default(), path)
     }
 
-    /// Reads a file, interpreting its fields and responses according to a dialect.
+    /// Reads a history file that is written in the given dialect.
     ///
     /// # Errors
     ///
-    /// Returns the errors of [`Transcript::read_file`], or an error if the dialect names a field
-    /// that no entry has.
+    /// Fails in the same cases as [`Transcript::read_file`]. Also fails if the dialect declares a
+    /// field that does not occur in the file.
     pub fn read_file_in(dialect: &Dialect, path: &Path) -> Result<Transcript> {
         let read_transcript = || Transcript::from_table(dialect, source::parse_file(path)?);
         read_transcript().with_context(|| format!("history {}", path.display()))
     }
 
-    /// Reads operations from Jepsen's EDN or from JSON, plain or gzipped, with any of the usual
-    /// field names. The entries can be separated by any whitespace, or be enclosed in a list. The
-    /// guide to `eddy check` lists the formats.
+    /// Reads a history in Jepsen's EDN format or in JSON. The input may be gzipped, and common
+    /// alternatives to Jepsen's field names are recognized. The entries can be separated by any
+    /// whitespace, or be enclosed in a list. The documentation of `eddy check` lists the formats.
     ///
     /// # Errors
     ///
     /// Returns an error if the content is not a history, or a line cannot be parsed. The error
-    /// names the line and the expected input.
+    /// message gives the line number and the expected input.
     pub fn read(input: impl Read) -> Result<Transcript> {
         Transcript::read_in(&Dialect::default(), input)
     }
 
-    /// Reads operations, interpreting their fields and responses according to a dialect.
+    /// Reads a history that is written in the given dialect.
     ///
     /// # Errors
     ///
-    /// Returns the errors of [`Transcript::read`], or an error if the dialect names a field that no
-    /// entry has.
+    /// Fails in the same cases as [`Transcript::read`]. Also fails if the dialect declares a field
+    /// that does not occur in the input.
     pub fn read_in(dialect: &Dialect, input: impl Read) -> Result<Transcript> {
         Transcript::read_as(dialect, None, &mut *encoding::decoding_reader(input)?)
     }
 
-    /// Reads operations from text. Detects the notation (EDN or JSON) if `notation` is `None`.
+    /// Reads a history from text. Detects the notation (EDN or JSON) if `notation` is `None`.
     pub(in crate::external) fn read_as(
         dialect: &Dialect,
         notation: Option<Notation>,
@@ -63,8 +66,8 @@ impl Transcript {
         Transcript::from_table(dialect, source::parse(notation, input)?)
     }
 
-    /// Infers the dialect and applies it. Inferring and applying alternate, because later
-    /// inferences need the results of earlier ones.
+    /// Builds a transcript from the parsed text. The dialect is inferred piece by piece. Each piece
+    /// is applied right away, because later inferences depend on the result.
     pub(super) fn from_table(user_dialect: &Dialect, table: Table) -> Result<Transcript> {
         let dialect = infer::infer_dialect(&table, user_dialect);
         let mut transcript = apply::build_transcript(table, dialect)?;
@@ -77,7 +80,10 @@ impl Transcript {
         transcript.apply_order_by_time()?;
         transcript.fill_in_and_filter()?;
 
+        // An answer field holds an operation's response, in files that keep the response separate
+        // from the value field.
         if transcript.has_any_field(&[Field::Answer]) {
+            // For each completion, `counterparts` gives the position of its invocation.
             let (counterparts, _) = transcript.pairs();
             transcript.infer_statuses_in_answers(&counterparts);
             transcript.apply_answers(&counterparts);
@@ -87,14 +93,17 @@ impl Transcript {
         Ok(transcript)
     }
 
-    /// Infers the meanings of statuses, flags and errors, and sets the outcome of each operation
-    /// (`ok`, `fail` or `info`) accordingly.
+    /// Sets the outcome of each operation (`ok`, `fail` or `info`). The outcome is inferred from
+    /// status fields, error fields, and boolean fields such as `success`.
     pub(super) fn resolve_outcomes(&mut self) {
         use Field::{Condition, Error, Failure, Found, Indeterminate, Status, Success};
+        // In Jepsen's format, the `type` field gives the outcome, and an error field only adds
+        // detail.
         let are_errors_informational = self.is_jepsen_format();
         if self.has_any_field(&[Status, Success, Condition, Failure, Indeterminate, Found])
             || (self.has_any_field(&[Error]) && !are_errors_informational)
         {
+            // A signal is the outcome that a value in one of these fields indicates.
             let signals = self.infer_signals();
             self.apply_signals(&signals);
         }

@@ -26,7 +26,7 @@ fn to_edn_lines(history: &History) -> String {
     history.to_lines(Operation::edn_line)
 }
 
-/// Returns the error message for a text, including all causes.
+/// Reads a text that must be rejected. Returns the error message, including all its causes.
 fn error_message(text: &str) -> String {
     format!("{:#}", read(text).expect_err(text))
 }
@@ -206,6 +206,8 @@ fn completion_inherits_omitted_fields_from_its_invocation() {
     assert!(error.contains("needs an :f"), "{error}");
 }
 
+/// A completion's `:result` becomes its value only if the completion has no `:value`. Otherwise
+/// `:result` is kept as an extra field.
 #[test]
 fn result_field_does_not_replace_existing_value() {
     let text = "{:type :invoke, :process 3, :f :write, :value 5} {:type :ok, :process 3, :value 5, :result 9}
@@ -254,9 +256,10 @@ fn named_processes_are_numbered() {
         .map(|op| op.process.to_string())
         .collect();
     assert_eq!(processes, ["0", "1", "0", ":nemesis"]);
-    // If some processes have numbers, a named process is a client only if it successfully calls the
-    // same function as a numbered process. Process "a" qualifies, and "b" does not. `clients()`
-    // yields the entries of clients.
+    // If a history has both numbered and named processes, a named process is normally treated as
+    // the nemesis. It is a client only if it successfully calls a function that a numbered process
+    // also calls. Here "a" is a client because it completes a read, and "b" is not a client. So
+    // there are three client entries: two from "a", and one from process 0.
     let mixed_text = format!("{text} {{:type :invoke, :f :read, :process 0}}");
     let history = read(&mixed_text).unwrap();
     assert_eq!(history.clients().count(), 3);
@@ -269,7 +272,8 @@ fn named_processes_are_numbered() {
 fn entries_are_sorted_by_index_unless_indices_repeat() {
     let mut shuffled: Vec<&str> = EDN.lines().rev().collect();
     assert_eq!(to_edn_lines(&read(&shuffled.concat()).unwrap()), EDN);
-    // If a file contains two histories, its indices repeat, so the entries are numbered in file order.
+    // If a file contains two histories, each index occurs twice. The reader then keeps the entries
+    // in file order and renumbers them.
     shuffled.extend(EDN.lines());
     let doubled_history = read(&[EDN, EDN].concat()).unwrap();
     let indices: Vec<_> = doubled_history.iter().map(|op| op.index).collect();
@@ -310,6 +314,9 @@ fn unix_timestamps_become_relative_to_the_first_entry() {
     }
 }
 
+/// In a Kafka history, a poll returns a map from keys to messages. JSON turns the keys of that map
+/// into strings, so the reader converts them back to numbers if the `send` operations use numeric
+/// keys.
 #[test]
 fn json_poll_keys_match_send_key_type() {
     let text = r#"{"type": "ok", "process": 0, "f": "send", "value": [["send", 9, [0, 1]]]}
@@ -325,6 +332,8 @@ fn json_poll_keys_match_send_key_type() {
     );
 }
 
+/// `with_keys` turns each value into a `[key value]` pair. The key comes from the `:key` field, and
+/// defaults to `:register`.
 #[test]
 fn with_keys_uses_key_field_or_default_key() {
     let keyed_values = |text: &str| {
@@ -375,14 +384,16 @@ fn parallel_parsing_matches_sequential_parsing() {
     let path = directory.path().join("history.jsonl");
     let text = long_history();
     std::fs::write(&path, &text).unwrap();
+    // The second argument is the minimum file size for parallel parsing.
     let table = halves::parse_in_parallel(&path, 0)
         .unwrap()
-        .expect("it has two halves");
+        .expect("the file can be split in two");
     let transcript = super::Transcript::from_table(&Dialect::default(), table).unwrap();
     assert!(transcript.to_history() == read(&text).unwrap());
     assert_eq!(transcript.entries[150].line, 151);
 
-    // A file that cannot be split falls back to sequential parsing.
+    // The parallel parser returns `None` for a file that has a single line, wraps its entries in an
+    // outer map, or has a syntax error. The caller then parses the file sequentially.
     for unsplittable_text in [
         text.replace('\n', " "),
         format!("{{\"events\": [\n{}]}}", text.replace("}\n", "},\n")),
@@ -393,6 +404,7 @@ fn parallel_parsing_matches_sequential_parsing() {
     }
 }
 
+/// The reader reads its input in chunks. This entry is 2 MiB long, so it spans several chunks.
 #[test]
 fn multi_chunk_entry_is_parsed() {
     let value = "7 ".repeat(1 << 20);
@@ -427,7 +439,8 @@ fn unterminated_entry_is_rejected_at_size_limit() {
 fn excessive_nesting_is_rejected() {
     for opener in ["#_", "#_ [", "[", "{:a ", "#tag "] {
         let value = opener.repeat(100_000);
-        // Use a thread with a large stack, because unoptimized frames would overflow a test thread's stack.
+        // Use a thread with a large stack. In a debug build, the parser would overflow the test
+        // thread's stack before it reached the nesting limit.
         let builder = std::thread::Builder::new().stack_size(64 << 20);
         let errors = builder.spawn(move || {
             [

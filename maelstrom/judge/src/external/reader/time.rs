@@ -1,11 +1,14 @@
-//! Parses timestamps and durations in any unit, and normalizes them to nanoseconds.
+//! Parses the timestamps and durations in a history file, and converts them to nanoseconds.
+//!
+//! Throughout this module, a *unit* is represented by its length in nanoseconds. For example, 1,000 stands for
+//! microseconds.
 
 use super::Entry;
 use super::field::TIME_UNITS;
 use crate::edn::{Cell, Cells, Instant, Value, look_up, nanoseconds_of_day};
 
-/// Pairs of a threshold and a unit in nanoseconds. A unitless time at or above a threshold is
-/// assumed to be a Unix timestamp in that unit.
+/// A table of `(threshold, unit)` pairs for guessing the unit of a Unix timestamp. A timestamp gets the unit of the
+/// highest threshold that it reaches.
 const UNIX_TIME_UNITS: [(i64, i64); 3] = [
     (100_000_000_000_000_000, 1),
     (100_000_000_000_000, 1_000),
@@ -24,9 +27,9 @@ const NEVER_THRESHOLD: f64 = 4.6e18;
 
 /// The time of an entry, in nanoseconds.
 ///
-/// Until `TimeNormalizer::finalize` runs, the value is shifted left by one bit, and the lowest bit
-/// is set if the number had a fractional part. A fractional time is converted to nanoseconds at
-/// once. An integer time without a unit is scaled later, because it has the same unit as the file's
+/// Until `TimeNormalizer::finalize` runs, the value has a temporary encoding: the time is shifted left by one bit, and
+/// the lowest bit is a flag. The flag is set if the file gave the time as a fractional number. Such a time is already
+/// in nanoseconds. An integer time without a unit is converted only by `finalize`, using the unit of the file's
 /// fractional times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp(i64);
@@ -53,7 +56,7 @@ impl Timestamp {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RawTime {
     number: Number,
-    /// The unit in nanoseconds, if the field name or the value specifies it.
+    /// The unit, if the field's name or the value specifies it.
     unit: Option<i64>,
 }
 
@@ -64,9 +67,8 @@ enum Number {
 }
 
 impl RawTime {
-    /// Parses a number with an optional unit, a date, a time of day, or a map of seconds and
-    /// nanoseconds, as serde writes a `Duration`. `unit` is the unit in the field's name, in
-    /// nanoseconds.
+    /// Parses a time in one of four forms: a number with an optional unit, a date, a time of day, or a map of seconds
+    /// and nanoseconds (serde's format for a `Duration`). `unit` is the unit that the field's name specifies, if any.
     pub fn parse(cell: Cell, unit: Option<i64>, cells: &Cells) -> Option<RawTime> {
         let Some(n) = cell.as_int() else {
             return RawTime::from_value(&cells.value(cell), unit);
@@ -103,8 +105,8 @@ impl RawTime {
             )
         };
         let time_of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
-        // Go's logger writes dates with slashes, and Go's `time.Time` prints the zone name after
-        // the offset.
+        // Accept two Go formats. Go's logger writes dates with slashes, and Go's `time.Time` appends the name of the
+        // time zone.
         let date = text.trim_end_matches(" UTC").replace('/', "-");
         let date = Instant::parse(&date).map(|instant| instant.0);
         let nanos = date.or_else(time_of_day).or_else(from_seconds_and_nanos)?;
@@ -121,16 +123,18 @@ impl RawTime {
         }
     }
 
-    /// Returns whether this end time is a placeholder (0, -1 or the maximum integer) for an
-    /// operation that never completed. `start` is the operation's start time.
+    /// Returns whether this end time is only a placeholder. Some files write 0, -1 or the maximum integer as the end
+    /// time of an operation that never completed. `start` is the operation's start time.
     pub fn is_missing_end_placeholder(self, start: RawTime) -> bool {
         let end = self.as_float();
         end >= NEVER_THRESHOLD || (end <= 0.0 && end < start.as_float())
     }
 
-    /// Adds a duration if `sign` is 1, or subtracts it if `sign` is -1. If neither the time nor the
-    /// duration has a unit, they are assumed to have the same one. Returns `None` if only the time
-    /// has a unit, or if only the duration has one and the time is not a Unix timestamp.
+    /// Adds `duration` to this time if `sign` is 1, or subtracts it if `sign` is -1.
+    ///
+    /// If neither operand has a unit, the two are assumed to have the same unit. If only the duration has a unit, the
+    /// time is assumed to be a Unix timestamp, and its unit is guessed. Returns `None` if that guess fails, or if only
+    /// the time has a unit.
     pub fn shifted(self, duration: RawTime, sign: i64) -> Option<RawTime> {
         let guessed_time_unit = match self.as_float() {
             1e9..MAX_SECONDS => Some(NANOS_PER_SECOND),
@@ -160,11 +164,11 @@ impl RawTime {
 /// Collects evidence about the unit of a file's times, and normalizes the times.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct TimeNormalizer {
-    /// Whether a field name or a date specifies the unit.
+    /// Whether the unit of at least one time is known. For example, a field's name may specify the unit, or the time
+    /// may be a date.
     has_unit: bool,
-    /// The unit that was guessed from the first unitless time with a fractional part, in
-    /// nanoseconds. The guess is seconds, or a smaller unit if the number is too large to be
-    /// seconds.
+    /// The assumed unit of fractional times that specify no unit. It is guessed from the first such time. The guess is
+    /// seconds, or a smaller unit if the number is too large to be seconds.
     unit_of_fractional_times: Option<i64>,
 }
 
@@ -218,8 +222,8 @@ impl TimeNormalizer {
     }
 }
 
-/// Guesses the unit of a Unix timestamp from its magnitude, and returns the unit in nanoseconds.
-/// Returns `None` if the number is too small for a timestamp in milliseconds.
+/// Guesses the unit of a Unix timestamp from its magnitude. The unit is nanoseconds, microseconds or milliseconds.
+/// Returns `None` if the number is too small for any of these units.
 fn unix_time_unit(time: i64) -> Option<i64> {
     Some(
         UNIX_TIME_UNITS

@@ -1,7 +1,7 @@
 //! Registers, system calls and machine code of aarch64.
 //!
-//! A *guest* is a supervised program. The supervisor maps a *shared memory* region into each guest process. That region
-//! holds the virtual clocks and the assembly code in this file.
+//! A *guest* is a program that the supervisor runs under ptrace, in virtual time. The supervisor maps a *shared memory*
+//! region into each guest process. That region holds the virtual clocks and a copy of this file's assembly code.
 
 use std::io;
 
@@ -14,17 +14,17 @@ use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
 
-/// The address of the shared memory in every guest process. There is no room below the program, because the code of a
-/// Go program starts at 64 KiB. This address is above the JVM's compressed heap, and below both Go's heap and the
-/// shadow memory of AddressSanitizer. It is valid in a 39-bit address space and with any page size.
+/// The address of the shared memory in every guest process. The region cannot go below the program's code, because a Go
+/// program's code starts at only 64 KiB. This address is above the JVM's compressed heap, and below both Go's heap and
+/// the shadow memory of AddressSanitizer. The address is valid in a 39-bit address space and with any page size.
 pub const SHARED_ADDRESS: u64 = 0xf_0000_0000;
 
-/// Whether every kernel version can trap reads of the CPU's timestamp counter with `SIGSEGV`. On aarch64, this requires
-/// Linux 6.12.
+/// Whether all kernel versions can make a read of the CPU's timestamp counter raise `SIGSEGV`. On aarch64, only Linux
+/// 6.12 and later can.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = false;
 
-/// The bits of `AT_HWCAP2` that a guest must not see: `HWCAP2_RNG`, because the random number instruction `rndr` cannot
-/// be trapped.
+/// The CPU feature bits in `AT_HWCAP2` that are hidden from a guest. The only such bit is `HWCAP2_RNG`, which
+/// advertises the random number instruction `rndr`. That instruction cannot be trapped, so a guest must not use it.
 pub const HIDDEN_HWCAP2: u64 = 1 << 16;
 
 pub const FSTATAT: Sysno = Sysno::fstatat;
@@ -42,7 +42,7 @@ pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
 /// its random numbers from the kernel.
 pub const RANDOM_FUNCTION: Option<&[u8]> = None;
 
-/// The vDSO functions that the assembly code below replaces, in the order of their replacements.
+/// The vDSO functions that the assembly code below replaces. The replacements appear in the same order.
 pub const VDSO_FUNCTIONS: [&str; 3] = [
     "__kernel_clock_gettime",
     "__kernel_gettimeofday",
@@ -58,7 +58,8 @@ const NT_ARM_SYSTEM_CALL: i32 = 0x404;
 /// The size of every instruction, in bytes.
 const INSTRUCTION_SIZE: u64 = 4;
 
-// The supervisor stores this code as data, and only guests execute it. `.org` fails if a function is too long.
+// The supervisor stores this code as data, and only guests execute it. Each function gets a slot of `FUNCTION_SIZE`
+// bytes. If a function outgrows its slot, the following `.org` directive fails the build.
 std::arch::global_asm!(
     ".pushsection .rodata",
     ".p2align 2",
@@ -102,14 +103,15 @@ std::arch::global_asm!(
     tick = const clock::TICK_NANOS,
 );
 
-/// Returns machine code that jumps to the replacement for the function with this index in [`VDSO_FUNCTIONS`].
+/// Returns machine code that jumps to the replacement function in the shared memory. `index` is the function's position
+/// in [`VDSO_FUNCTIONS`].
 pub fn jump_to_shared(index: usize) -> Vec<u8> {
     let (high, low) = (
         (SHARED_ADDRESS >> 32) as u32,
         (index * FUNCTION_SIZE) as u32,
     );
     let instructions = [
-        0xd503_245f,             // bti c, which the target of an indirect call may need
+        0xd503_245f,             // bti c (marks a valid target for an indirect call)
         0xd2c0_0010 | high << 5, // movz x16, high, lsl #32
         0xf280_0010 | low << 5,  // movk x16, low
         0xd61f_0200,             // br x16
@@ -117,8 +119,9 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
     instructions.map(u32::to_le_bytes).concat()
 }
 
-/// On x86-64, this returns a patch that makes Go's runtime call a fast path instead of the kernel. On aarch64, it
-/// always returns `None`, because Go's `runtime.futex` has no stack frame and so cannot call another function.
+/// Always returns `None` on aarch64. On x86-64, this returns a patch that replaces a system call in Go's runtime with a
+/// call to a faster function. On aarch64 no such patch is possible, because Go's `runtime.futex` has no stack frame and
+/// so cannot call another function.
 pub fn fast_path_patch(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
     None
 }
@@ -130,19 +133,21 @@ pub fn legacy_call(_: Sysno) -> Option<LegacyCall> {
 
 /// The registers of a stopped thread.
 ///
-/// At system call entry and exit stops, the kernel reports a flag in `x7` and ignores writes to that register.
-/// Registers that were read at such a stop must therefore not be written back at any other kind of stop.
+/// When a thread stops at the entry or exit of a system call, the kernel replaces the reported value of `x7` with a
+/// flag, and ignores writes to `x7`. If the registers were read at such a stop, do not write them back at another kind
+/// of stop. Doing so would overwrite the real `x7` with the flag.
 #[derive(Clone, Copy)]
 pub struct Registers {
     /// The register set `NT_PRSTATUS`.
     pub general: libc::user_regs_struct,
-    /// Whether the thread is to be treated as being outside any system call. If so, the kernel does not execute or
-    /// restart the call whose number is in `x8`.
+    /// If true, the kernel is told that the thread is not in a system call. The kernel then neither executes nor
+    /// restarts the call whose number is in `x8`.
     is_outside_call: bool,
 }
 
 impl Registers {
-    /// Returns the type and the value of any register set that has to be written in addition to the general registers.
+    /// Returns the ID and the value of a register set that must be written along with the general registers. On
+    /// aarch64, this is the system call number, where -1 means no call.
     pub fn extra_register_set(&self) -> Option<(i32, i32)> {
         let number = if self.is_outside_call {
             -1
@@ -152,8 +157,8 @@ impl Registers {
         Some((NT_ARM_SYSTEM_CALL, number))
     }
 
-    /// Returns the current system call and its arguments in the form that all architectures share, or `None` if the
-    /// call's number is unknown.
+    /// Returns the current system call and its arguments. The arguments have the same order on all architectures.
+    /// Returns `None` if the call's number is unknown.
     pub(super) fn portable_call(&self) -> Option<(Sysno, [u64; 6])> {
         let [a, b, c, d, e, f, _, _, number, ..] = self.general.regs;
         Some(match Sysno::new(number as u32 as usize)? {
@@ -206,8 +211,8 @@ impl Registers {
         self
     }
 
-    /// Sets only the result register of the current system call. Unlike `with_return`, this still lets the kernel
-    /// restart the call.
+    /// Sets the result register, and nothing else. The kernel may still restart the current system call. To prevent
+    /// that, use `with_return`.
     pub fn with_result(mut self, result: i64) -> Registers {
         self.general.regs[0] = result as u64;
         self
@@ -226,8 +231,9 @@ impl Registers {
         self
     }
 
-    /// Emulates the instruction `code` if it reads the timestamp counter (whose value is `counter`) or the counter's
-    /// frequency (1 GHz). Returns the resulting registers, or `None` for any other instruction.
+    /// Emulates an instruction that reads the timestamp counter or the counter's frequency. A read of the counter
+    /// yields `counter`, and a read of the frequency yields 1 GHz. Returns the resulting registers, or `None` if `code`
+    /// is any other instruction.
     pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         const MRS_CNTFRQ: u32 = 0xd53b_e000;
         const MRS_CNTVCT: u32 = 0xd53b_e040;

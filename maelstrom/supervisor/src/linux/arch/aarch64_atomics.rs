@@ -1,7 +1,7 @@
-//! Finds the atomic instructions in aarch64 code. The supervisor sets breakpoints around them, so that it can pause a
-//! thread at a lock operation.
+//! Finds the atomic instructions in aarch64 code. The supervisor, which runs a program under ptrace, sets breakpoints
+//! around these instructions. It can then pause a thread that is acquiring or releasing a lock.
 
-/// Matches a kind of instruction. The fields are a bit mask and the expected value of the masked bits.
+/// The bit pattern of one kind of instruction. The fields are a bit mask and the expected value of the masked bits.
 struct Pattern(u32, u32);
 
 const ADD_OR_SWAP: Pattern = Pattern(0x3f20_7c00, 0x3820_0000);
@@ -17,12 +17,15 @@ impl Pattern {
     }
 }
 
-/// Returns the offset of each atomic instruction in a function. If the instruction can release a lock, the offset of
-/// the next instruction is included too. Returns `None` if the function's length is not a multiple of the instruction
-/// size.
+/// Returns the offsets at which to set breakpoints in the machine code of a function. Returns `None` if the length of
+/// the code is not a multiple of 4 bytes, the size of an instruction.
+///
+/// There is a breakpoint before each atomic operation. There is a second breakpoint after the operations that are
+/// commonly used to release a lock: an add, a swap, a store-release, and a loop of load-exclusive and store-exclusive.
 pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
-    // Stop before the constants that Go keeps at the end of a function, because a breakpoint would corrupt them.
+    // Go stores constants at the end of a function, and a breakpoint would corrupt them. Whenever the loop discovers
+    // such a constant, it lowers `end` to exclude the constant.
     let mut end = function.len();
     let mut offset = 0;
     while offset < end {
@@ -33,11 +36,12 @@ pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
         } else if is_kind(COMPARE_AND_SWAP) || is_kind(LOAD_EXCLUSIVE) {
             offsets.push(offset);
         } else if is_kind(STORE_EXCLUSIVE) {
-            // Put the breakpoint after the next instruction, which is the branch that retries a failed store.
+            // The next instruction is the branch that retries a failed store. Put the breakpoint after that branch.
             offsets.push(offset + 8);
         } else if is_kind(LOAD_LITERAL) {
-            // This instruction loads a constant, so the code ends at or before that constant. A negative distance is
-            // read as a large positive one, which leaves `end` unchanged.
+            // This instruction loads a constant that is stored `distance` bytes ahead, so the code ends there at the
+            // latest. The distance is signed, but is decoded here as unsigned. A negative distance thus becomes very
+            // large, and leaves `end` unchanged.
             let distance = 4 * (instruction >> 5 & 0x7_ffff) as usize;
             end = end.min(offset + distance);
         }

@@ -1,9 +1,9 @@
-//! Everything that depends on the processor architecture. The list of re-exports is the interface
-//! that each architecture implements.
+//! Everything that depends on the processor architecture. Each architecture must provide all the items that this module
+//! re-exports.
 //!
-//! The rest of the supervisor sees only system calls that exist on all architectures, with a uniform argument order.
-//! [`Registers::call`] translates architecture-specific calls into these, except for the calls listed in
-//! [`LegacyCall`].
+//! Some system calls exist only on certain architectures, or take their arguments in a different order.
+//! [`Registers::call`] translates them into portable equivalents, so the rest of the supervisor can ignore these
+//! differences. The only exceptions are the calls in [`LegacyCall`].
 
 #[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
 #[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]
@@ -20,8 +20,8 @@ pub use native::{
     legacy_call,
 };
 
-/// A legacy system call that exists only on some architectures. It cannot be translated to its modern equivalent,
-/// because the two take different structures.
+/// A legacy system call that exists only on some architectures. It cannot be translated into its modern equivalent,
+/// because the modern call expects different data structures in memory.
 #[derive(Clone, Copy)]
 #[cfg_attr(target_arch = "aarch64", expect(dead_code))]
 pub enum LegacyCall {
@@ -33,15 +33,17 @@ pub enum LegacyCall {
     SetTimes(usize),
 }
 
-/// The number of code bytes that [`fast_path_patch`] needs to recognize a system call site in Go's runtime. The patch
-/// redirects such a site to a *fast path*, which handles common cases without a system call.
+/// The number of bytes of machine code that [`fast_path_patch`] examines to recognize a system call site in Go's
+/// runtime. The resulting patch redirects the site to a *fast path*: code that handles common cases without making the
+/// system call.
 pub const CALL_SITE_SIZE: usize = 16;
 
 /// The number of bytes reserved for each function in [`shared_code`].
 const FUNCTION_SIZE: usize = 256;
 const CODE_SIZE: usize = FUNCTION_SIZE * native::FUNCTION_COUNT;
 
-/// A bit mask of the clock IDs that read the wall clock. The highest such ID is 11.
+/// A bit mask in which bit *n* is set if clock ID *n* refers to the wall clock. The assembly code assumes that all
+/// these IDs are at most 11.
 const WALL_CLOCK_MASK: u32 = 1 << libc::CLOCK_REALTIME
     | 1 << libc::CLOCK_REALTIME_COARSE
     | 1 << libc::CLOCK_REALTIME_ALARM
@@ -52,8 +54,8 @@ unsafe extern "C" {
     safe static eddy_supervisor_code: [u8; CODE_SIZE];
 }
 
-/// Returns the machine code that is mapped at [`SHARED_ADDRESS`] in every supervised process: the replacements for the
-/// [`VDSO_FUNCTIONS`], and the fast paths.
+/// Returns the machine code that is mapped at [`SHARED_ADDRESS`] in every supervised process. It contains the fast
+/// paths and the functions that replace the [`VDSO_FUNCTIONS`].
 pub fn shared_code() -> &'static [u8] {
     &eddy_supervisor_code
 }
@@ -72,10 +74,10 @@ impl Registers {
 }
 
 impl PartialEq for Registers {
-    /// Compares the general registers.
+    /// Compares only the general-purpose registers.
     fn eq(&self, other: &Registers) -> bool {
         type Words = [u64; size_of::<libc::user_regs_struct>() / 8];
-        // SAFETY: the struct consists of 64-bit integers.
+        // SAFETY: `user_regs_struct` consists only of 64-bit integers.
         let words =
             |general| unsafe { std::mem::transmute::<libc::user_regs_struct, Words>(general) };
         words(self.general) == words(other.general)
@@ -84,7 +86,7 @@ impl PartialEq for Registers {
 
 impl Default for Registers {
     fn default() -> Registers {
-        // SAFETY: the struct consists of integers and booleans, for which zero is valid.
+        // SAFETY: `Registers` consists of integers and booleans, for which zero is valid.
         unsafe { std::mem::zeroed() }
     }
 }

@@ -1,7 +1,7 @@
 //! Registers, system calls and machine code of x86-64.
 //!
 //! A *guest* is a supervised program. The supervisor maps a *shared memory* region into each guest process. That region
-//! holds the virtual clocks and the assembly code in this file.
+//! holds the guest's virtual clocks and a copy of this file's assembly code.
 
 use std::io;
 
@@ -15,13 +15,14 @@ use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
 
-/// The address of the shared memory in every guest process. It is lower than the load addresses that linkers choose.
+/// The address of the shared memory in every guest process. The address is free, because linkers place programs at
+/// higher addresses.
 pub const SHARED_ADDRESS: u64 = 0x10_0000;
 
-/// Whether every kernel version can trap reads of the CPU's timestamp counter with `SIGSEGV`.
+/// Whether all kernel versions can make a read of the CPU's timestamp counter raise `SIGSEGV`.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = true;
 
-/// The bits of `AT_HWCAP2` that a guest must not see.
+/// The CPU feature bits in `AT_HWCAP2` that are hidden from a guest. On x86-64, none need to be hidden.
 pub const HIDDEN_HWCAP2: u64 = 0;
 
 pub const FSTATAT: Sysno = Sysno::newfstatat;
@@ -42,15 +43,15 @@ pub const TRAP: [u8; 1] = [0xcc];
 /// `syscall; int3`: performs one system call and stops.
 pub const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
 
-/// The replacement for a libstdc++ function that uses `rdseed`, which cannot be trapped. The replacement returns 32
-/// bits from `getrandom`:
+/// Machine code that replaces the function behind libstdc++'s `std::random_device`. The original function uses the
+/// `rdseed` instruction, which the supervisor cannot trap. The replacement instead returns 32 bits from `getrandom`:
 /// `push rax; mov rdi, rsp; mov esi, 4; xor edx, edx; mov eax, 318; syscall; pop rax; mov eax, eax; ret`.
 pub const RANDOM_FUNCTION: Option<&[u8]> = Some(&[
     0x50, 0x48, 0x89, 0xe7, 0xbe, 4, 0, 0, 0, 0x31, 0xd2, 0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05, 0x58,
     0x89, 0xc0, 0xc3,
 ]);
 
-/// The vDSO functions that the assembly code below replaces, in the order of their replacements.
+/// The vDSO functions that are replaced. The assembly code below defines the replacements in the same order.
 pub const VDSO_FUNCTIONS: [&str; 5] = [
     "__vdso_clock_gettime",
     "__vdso_gettimeofday",
@@ -59,10 +60,11 @@ pub const VDSO_FUNCTIONS: [&str; 5] = [
     "__vdso_getrandom",
 ];
 
-/// The machine code of the call sites in Go's `runtime.futex` and `runtime.usleep`. Each sequence loads the last
-/// argument, and ends with `mov eax, number; syscall`. The supervisor patches these call sites to call *fast paths*,
-/// which handle common cases without a system call. In the assembly code below, the fast paths come after the vDSO
-/// functions.
+/// The machine code with which Go's `runtime.futex` and `runtime.usleep` make their system calls. Each sequence loads
+/// the call's last argument, and ends with `mov eax, number; syscall`, where `number` is the system call number.
+///
+/// The supervisor patches these call sites to call *fast paths*, which handle common cases without a system call. In
+/// the assembly code below, the fast paths come after the vDSO functions.
 #[rustfmt::skip]
 const GO_CALL_SITES: [&[u8]; 2] = [
     &[0x44, 0x8b, 0x4c, 0x24, 0x28, 0xb8, 202, 0, 0, 0, 0x0f, 0x05],
@@ -72,7 +74,8 @@ const GO_CALL_SITES: [&[u8]; 2] = [
 /// The number of functions in the assembly code below.
 pub(super) const FUNCTION_COUNT: usize = VDSO_FUNCTIONS.len() + GO_CALL_SITES.len();
 
-// The supervisor stores this code as data, and only guests execute it. `.org` fails if a function is too long.
+// The supervisor stores this code as data, and only guests execute it. Each `.org` directive pads a function to
+// `FUNCTION_SIZE` bytes, and causes a build error if the function is longer than that.
 std::arch::global_asm!(
     ".pushsection .rodata",
     ".globl eddy_supervisor_code",
@@ -113,11 +116,15 @@ std::arch::global_asm!(
     "mov [rsi], eax",
     "3: ret",
     ".org eddy_supervisor_code + 4 * {size}",
-    // getrandom fails with ENOSYS, so that its callers use the system call.
+    // getrandom: return -ENOSYS, so that callers fall back to the real system call.
     "mov rax, -38; ret",
     ".org eddy_supervisor_code + 5 * {size}",
-    // A call to a fast path replaces `mov eax, number`. The fast path either returns to the `syscall` or skips it. The
-    // first fast path records a private FUTEX_WAKE of one thread, which the supervisor performs later.
+    // The fast paths for Go. At a patched call site, a `call` has replaced `mov eax, number`. If a fast path can handle
+    // the request, it skips the `syscall` instruction that follows the `call`. Otherwise, it sets `eax` and returns to
+    // that instruction.
+    //
+    // futex: if the request is a FUTEX_WAKE_PRIVATE for one thread, record it. The supervisor performs the wake-up
+    // later.
     "cmp esi, 129; jne 2f",
     "cmp edx, 1; jne 2f",
     "mov rax, qword ptr [{wake_count}]; cmp rax, {max_wakes}; jae 2f",
@@ -125,7 +132,7 @@ std::arch::global_asm!(
     "xor eax, eax; add qword ptr [rsp], 2; ret",
     "2: mov eax, 202; ret",
     ".org eddy_supervisor_code + 6 * {size}",
-    // The second fast path skips a short nanosleep, unless the thread has woken another thread.
+    // nanosleep: skip a short sleep by advancing the clocks. This applies only if no recorded wake-up is pending.
     "cmp qword ptr [{wake_count}], 0; jne 2f",
     "cmp qword ptr [rdi], 0; jne 2f",
     "mov rax, [rdi + 8]; cmp rax, {short_sleep}; ja 2f",
@@ -148,17 +155,19 @@ std::arch::global_asm!(
     tick = const clock::TICK_NANOS,
 );
 
-/// Returns `mov eax, address; jmp rax`, which jumps to the replacement for the function with this index in
-/// [`VDSO_FUNCTIONS`].
+/// Returns the machine code for `mov eax, address; jmp rax`. The jump leads to the replacement for
+/// `VDSO_FUNCTIONS[index]` in the shared memory.
 pub fn jump_to_shared(index: usize) -> Vec<u8> {
     let address = SHARED_ADDRESS as usize + index * FUNCTION_SIZE;
     let [a, b, c, d] = (address as u32).to_le_bytes();
     vec![0xb8, a, b, c, d, 0xff, 0xe0]
 }
 
-/// Returns the address and the bytes of a patch that calls a fast path, if `code` is a known call site.
-/// `code` ends at the address `end`. Returns `None` for position-independent programs, which are loaded
-/// too far away for a relative call.
+/// Returns the address and the bytes of a patch that makes a call site use its fast path. `code` is the machine code
+/// just before the address `end`.
+///
+/// Returns `None` if `code` does not end with a known call site. Also returns `None` for position-independent programs,
+/// which are loaded too far from the shared memory for a relative call.
 pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     let index = GO_CALL_SITES.iter().position(|site| code.ends_with(site))?;
     let target = SHARED_ADDRESS as usize + (VDSO_FUNCTIONS.len() + index) * FUNCTION_SIZE;
@@ -168,20 +177,23 @@ pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     Some((syscall - 5, vec![0xe8, a, b, c, d]))
 }
 
-/// Classifies a legacy call that has no equivalent with the same arguments. Returns `None` for any other call.
+/// Identifies the legacy system calls that need their own handling, because no modern call takes the same arguments.
+/// Returns `None` for any other call.
 pub fn legacy_call(call: Sysno) -> Option<LegacyCall> {
     Some(match call {
         Sysno::alarm => LegacyCall::Alarm,
         Sysno::poll => LegacyCall::Poll,
         Sysno::select => LegacyCall::Select,
         Sysno::time => LegacyCall::Time,
+        // The number is the index of the path argument.
         Sysno::utime | Sysno::utimes => LegacyCall::SetTimes(0),
         Sysno::futimesat => LegacyCall::SetTimes(1),
         _ => return None,
     })
 }
 
-/// Translates a legacy call to the equivalent call that every architecture has.
+/// Translates a legacy system call, such as `open`, to an equivalent that exists on every architecture, such as
+/// `openat`. Other calls are returned unchanged.
 fn modern_equivalent(call: Sysno, arguments: [u64; 6]) -> (Sysno, [u64; 6]) {
     use Sysno::*;
     const CURRENT_DIRECTORY: u64 = libc::AT_FDCWD as u64;
@@ -229,13 +241,14 @@ pub struct Registers {
 }
 
 impl Registers {
-    /// Returns the type and the value of any register set that has to be written in addition to the general registers.
+    /// Returns `None` on x86-64. On aarch64, this method returns the ID and the value of a second register set, which
+    /// must be written along with the general registers.
     pub fn extra_register_set(&self) -> Option<(i32, i32)> {
         None
     }
 
-    /// Returns the current system call and its arguments in the form that all architectures share, or `None` if the
-    /// call's number is unknown.
+    /// Returns the current system call and its arguments, with a legacy call translated to its modern equivalent.
+    /// Returns `None` if the call's number is unknown.
     pub(super) fn portable_call(&self) -> Option<(Sysno, [u64; 6])> {
         let r = &self.general;
         let arguments = [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9];
@@ -266,7 +279,7 @@ impl Registers {
         self.general.rip.wrapping_sub(TRAP.len() as u64)
     }
 
-    /// Returns the return address of a function. The thread must be at the function's first instruction.
+    /// Reads the current function's return address. The thread must be at the function's first instruction.
     pub fn return_address(&self, tracee: Tracee) -> io::Result<u64> {
         tracee.read_words(self.general.rsp).map(|[address]| address)
     }
@@ -277,7 +290,7 @@ impl Registers {
         self
     }
 
-    /// Sets the registers to make this system call. Missing arguments are zero.
+    /// Sets the registers so that the thread makes the system call `call`. Missing arguments are zero.
     pub fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         let r = &mut self.general;
         (r.rax, r.orig_rax) = (call.id() as u64, call.id() as u64);
@@ -286,14 +299,15 @@ impl Registers {
         self
     }
 
-    /// Sets only the result register of the current system call. Unlike `with_return`, this still lets the kernel
-    /// restart the call.
+    /// Sets only the register that holds the result of the current system call. The kernel can still restart the call
+    /// afterward, whereas `with_return` prevents a restart.
     pub fn with_result(mut self, result: i64) -> Registers {
         self.general.rax = result as u64;
         self
     }
 
-    /// Sets the registers to return `result` from the current system call, skipping the call if it has not run yet.
+    /// Sets the registers so that the current system call returns `result`. If the call has not run yet, the kernel
+    /// skips it.
     pub fn with_return(mut self, result: i64) -> Registers {
         self.general.orig_rax = u64::MAX;
         self.with_result(result)
@@ -305,8 +319,8 @@ impl Registers {
         self.with_return(self.general.orig_rax as i64)
     }
 
-    /// Emulates the instruction at the start of `code` if it is `rdtsc` or `rdtscp`. `counter` is the value to read, in
-    /// nanoseconds. Returns the resulting registers, or `None` for any other instruction.
+    /// Emulates the instruction at the start of `code` if it is `rdtsc` or `rdtscp`. `counter` is the value that the
+    /// instruction should return, in nanoseconds. Returns the resulting registers, or `None` for any other instruction.
     pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         let r = &mut self.general;
         match code {

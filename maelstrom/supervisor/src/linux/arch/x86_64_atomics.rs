@@ -1,15 +1,16 @@
-//! Finds the atomic instructions in x86-64 code. The supervisor sets breakpoints around them, so that it can pause a
-//! thread at a lock operation.
+//! Finds the atomic instructions in x86-64 code. The supervisor, which traces a program and schedules its threads, sets
+//! breakpoints at these instructions. It can then pause a thread that is acquiring or releasing a lock.
 //!
-//! Instructions are 1 to 15 bytes long, so a function has to be decoded from its start. A breakpoint in the middle of
-//! an instruction would corrupt that instruction.
+//! Instructions are 1 to 15 bytes long, so the only way to find their boundaries is to decode a function from its
+//! start. A breakpoint in the middle of an instruction would corrupt that instruction.
 
 const LOCK: u8 = 0xf0;
 const OPERAND_SIZE: u8 = 0x66;
 const REX_WIDE: u8 = 0x08;
 
-/// Returns the offset of each atomic instruction in a function. If the instruction can release a lock, the offset of
-/// the next instruction is included too. Returns `None` if the function cannot be decoded completely.
+/// Returns the offsets at which to set breakpoints in a function's code. Each atomic instruction gets a breakpoint. An
+/// atomic add or swap can release a lock, so the instruction after it also gets a breakpoint. Returns `None` if the
+/// function cannot be decoded completely.
 pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     let mut start = 0;
@@ -28,12 +29,12 @@ pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
 
 struct Instruction {
     length: usize,
-    /// `None` unless this is one of the atomic instructions that get breakpoints.
+    /// The kind of atomic instruction, or `None` if the instruction needs no breakpoint.
     atomic: Option<Atomic>,
 }
 
-/// The atomic instructions that return the old value. Other atomic instructions are ignored, because
-/// they mostly update reference counts.
+/// The atomic instructions that get breakpoints. Each of them returns the value that the memory held before. Other
+/// atomic instructions are ignored, because they mostly update reference counts.
 enum Atomic {
     CompareAndSwap,
     AddOrSwap,
@@ -47,7 +48,8 @@ enum Operands {
     ModRm(usize),
 }
 
-/// Decodes the instruction at the start of `code`. Returns `None` for instructions that compilers do not emit.
+/// Decodes the instruction at the start of `code`. Only instructions that compilers emit are supported. Returns `None`
+/// for any other instruction.
 fn decode(code: &[u8]) -> Option<Instruction> {
     let is_prefix = |byte: &&u8| {
         matches!(
@@ -56,7 +58,8 @@ fn decode(code: &[u8]) -> Option<Instruction> {
         )
     };
     let (prefixes, rest) = code.split_at(code.iter().take_while(is_prefix).count());
-    // Determine the opcode map, and the length of the escape sequence or VEX/EVEX prefix that selects it.
+    // An escape sequence or a VEX/EVEX prefix selects one of the opcode maps (the tables of opcodes). Determine the
+    // map, and the number of bytes that select it.
     let (map, escape_length) = match *rest {
         [0x0f, 0x38, ..] => (2, 2),
         [0x0f, 0x3a, ..] => (3, 2),
@@ -81,7 +84,7 @@ fn decode(code: &[u8]) -> Option<Instruction> {
     let atomic = match (map, opcode) {
         (1, 0xb0 | 0xb1) if prefixes.contains(&LOCK) => Some(Atomic::CompareAndSwap),
         (1, 0xc0 | 0xc1) if prefixes.contains(&LOCK) => Some(Atomic::AddOrSwap),
-        // An exchange with memory is atomic without a prefix.
+        // An `xchg` with a memory operand is atomic even without the `lock` prefix.
         (0, 0x86 | 0x87) if operand_bytes[0] >> 6 != 3 => Some(Atomic::AddOrSwap),
         _ => None,
     };
@@ -123,7 +126,7 @@ fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Optio
     })
 }
 
-/// Returns the operand encoding of an opcode in the two-byte map, which `0x0f` selects.
+/// Returns the operand encoding of a two-byte opcode. `opcode` is the byte that follows `0x0f`.
 fn two_byte_operands(opcode: u8) -> Operands {
     match opcode {
         0x05 | 0x0b | 0x31 | 0x77 | 0xa2 | 0xc8..=0xcf => Operands::Immediate(0),
@@ -133,7 +136,8 @@ fn two_byte_operands(opcode: u8) -> Operands {
     }
 }
 
-/// Returns the combined length of the ModR/M byte at the start of `code`, the SIB byte and the displacement.
+/// Returns the number of addressing bytes at the start of `code`. They consist of the ModR/M byte, an optional SIB byte
+/// and an optional displacement.
 fn address_length(code: &[u8]) -> Option<usize> {
     let mod_rm = *code.first()?;
     let mode = mod_rm >> 6;

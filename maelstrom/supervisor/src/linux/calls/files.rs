@@ -1,8 +1,9 @@
-//! Handles file system calls, and keeps timestamps and directory listings deterministic in mounted directories.
+//! Handles the system calls that access files. In mounted directories, the handlers keep timestamps and directory
+//! listings deterministic.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread. A *mounted directory* is a
-//! real directory that guests see under a fixed path, with virtual timestamps. The *scratch space* is guest memory in
-//! which the supervisor stores replacement arguments.
+//! A *guest* is a supervised program. In each handler, `id` identifies the guest thread that made the call. A *mounted
+//! directory* is a real directory that guests see under a fixed path, with virtual timestamps. The *scratch space* is
+//! an area of guest memory. When the supervisor rewrites an argument of a call, it stores the new data there.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -29,9 +30,12 @@ const STATX_INODE_OFFSET: u64 = 32;
 const STATX_TIMES_OFFSET: u64 = 64;
 const STATX_DEVICE_OFFSET: u64 = 136;
 
-/// When a guest sets a file's timestamp to within this distance of the guest's current time, the timestamp is assumed
-/// to come from the virtual clock. The real file then gets the real time instead. If the assumption is wrong, the only
-/// effect is that a timestamp copied from another file is replaced too.
+/// A guest may read its virtual clock and use the result as a file's timestamp. A timestamp is assumed to come from
+/// that clock if it is within this tolerance of the guest's current time. The real file then gets the real time
+/// instead.
+///
+/// The assumption can be wrong if the guest copies a timestamp from another file. The only consequence is that the
+/// copied timestamp is also replaced with the real time.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 
 impl Guest {
@@ -62,8 +66,8 @@ impl Guest {
         {
             return self.open_fifo(id, &call, &path, Inode::from(fifo));
         }
-        // Opening a file for appending counts as a write, because the supervisor may not see the writes themselves. It
-        // does not trace short writes to a standard stream, even if a shell has redirected the stream to a file.
+        // Opening a file with `O_APPEND` counts as a write, because the supervisor may not see the later writes. Small
+        // writes to stdout and stderr are not traced, even if a shell has redirected those streams to a file.
         let modifying_flags = match existing_file {
             Some(_) => libc::O_TRUNC | libc::O_APPEND,
             None => libc::O_CREAT,
@@ -81,7 +85,7 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles a non-blocking call that modifies the file with the descriptor `fd`.
+    /// Handles a non-blocking call that modifies a file. `fd` is the file's descriptor.
     pub(super) fn handle_file_change(&mut self, id: Id, fd: u64) -> HandlerResult {
         Ok(self.record_write(&self.descriptor(id, fd)?))
     }
@@ -93,8 +97,9 @@ impl Guest {
         Outcome::PROCEED
     }
 
-    /// Handles `sendfile`. The call proceeds only if both files are regular files. Otherwise it could block, so it
-    /// fails with `EINVAL`, which is also Linux's error for unsupported files. Runtimes then copy the bytes themselves.
+    /// Handles `sendfile`. The call proceeds if both files are regular files. Any other kind of file could make the
+    /// call block, so the handler returns `EINVAL`, as Linux does for unsupported files. Language runtimes react to
+    /// that error by copying the bytes themselves.
     pub(super) fn send_file(&mut self, id: Id) -> HandlerResult {
         let (_, [output, input, ..]) = self.tracee_and_arguments(id);
         for fd in [output, input] {
@@ -108,8 +113,8 @@ impl Guest {
     /// Handles `fstat`, `fstatat` and `statx`.
     pub(super) fn handle_stat(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let translated_call = self.translate_paths(id, call)?;
-        // Let the kernel handle absolute paths outside the mounted directories. That saves a ptrace stop for each of
-        // the hundreds of files that an interpreter examines at startup.
+        // If the path is absolute and outside the mounted directories, the result needs no changes, so let the call
+        // proceed. That saves one ptrace stop per call, and an interpreter makes hundreds of these calls at startup.
         if !translated_call.is_changed && translated_call.path(1).is_some_and(Path::is_absolute) {
             return Ok(Outcome::PROCEED);
         }
@@ -143,8 +148,8 @@ impl Guest {
         Ok(Outcome::returning(0))
     }
 
-    /// Handles `utimensat`. The guest's virtual date is never written to the real file system. That date lies in the
-    /// past, so tools that run later would consider the file stale.
+    /// Handles `utimensat`. The guest's current virtual time is never written to the real file system. The virtual
+    /// clock is set to a date in the past, so tools that run later would consider the file stale.
     pub(super) fn set_times(&mut self, id: Id) -> HandlerResult {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate_paths(id, Sysno::utimensat)?;
@@ -189,7 +194,8 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `getdents64`. A mounted directory is listed in the same order on every file system.
+    /// Handles `getdents64`. The entries of a mounted directory are returned in a fixed order that does not depend on
+    /// the underlying file system.
     pub(super) fn list_directory(&mut self, id: Id) -> HandlerResult {
         let (tracee, [fd, address, capacity, ..]) = self.tracee_and_arguments(id);
         let directory = self.descriptor(id, fd)?;
@@ -201,15 +207,15 @@ impl Guest {
         let (Ok(entries), Ok(position)) =
             (sorted_entries(path.as_ref()), rustix::fs::tell(&directory))
         else {
-            // The kernel reports the error to the guest.
+            // Let the call proceed, so that the kernel reports the error to the guest.
             return Ok(Outcome::PROCEED);
         };
 
         let (mut bytes, mut new_position) = (Vec::new(), position);
         let remaining_entries =
             &entries[entries.partition_point(|entry| entry.next_position <= position)..];
-        // A directory position is a hash of the name, so several entries can share one. In that case, they must be
-        // returned by the same call.
+        // An entry's position in the directory is a hash of its name, so several entries can have the same position. A
+        // later call could not resume between such entries, so they must all be returned together.
         for group in remaining_entries.chunk_by(|a, b| a.next_position == b.next_position) {
             let records: Vec<u8> = group.iter().flat_map(Entry::encode).collect();
             if bytes.len() + records.len() > capacity as u32 as usize {
@@ -230,8 +236,9 @@ impl Guest {
 /// A directory entry.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Entry {
-    /// The position in the directory after this entry. As on ext4, it is a hash of the name, so it stays valid when
-    /// other entries are added or removed. The order is therefore not alphabetical.
+    /// The directory position at which reading resumes after this entry. As on ext4, the position is a hash of the
+    /// entry's name, so it stays valid when other entries are added or removed. Entries are sorted by this hash, not
+    /// alphabetically.
     next_position: u64,
     name: Vec<u8>,
     inode: u64,

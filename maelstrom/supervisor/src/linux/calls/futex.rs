@@ -1,6 +1,8 @@
-//! Emulates futexes. Waits never reach the kernel, so the supervisor maintains the wait queues.
+//! Emulates the `futex` system call. Threads never wait on a futex in the kernel. Instead, the supervisor maintains the
+//! wait queues.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
+//! A *guest* is a program that runs under the supervisor. In this file, the parameter `id` identifies the guest thread
+//! that made the system call.
 
 use std::time::Duration;
 
@@ -14,8 +16,9 @@ use crate::platform::thread::{
 
 const MATCH_ANY_BITSET: u32 = u32::MAX;
 
-/// The bit fields of a priority-inheritance (PI) futex.
+/// The bits of a priority-inheritance (PI) futex that hold the owner's thread ID.
 const OWNER_MASK: i32 = 0x3fff_ffff;
+/// The bit of a PI futex that is set if other threads may be waiting for the lock.
 const WAITERS_BIT: i32 = i32::MIN;
 
 impl Guest {
@@ -44,8 +47,8 @@ impl Guest {
             value,
             bitset: MATCH_ANY_BITSET,
             is_shared,
-            // Waiters are queued in the order of their tickets. The count of ptrace stops serves as an increasing
-            // number.
+            // Waiters are woken in ticket order, so tickets must increase over time. `self.stops`, the number of ptrace
+            // stops so far, is a convenient counter.
             ticket: self.stops,
         };
         match operation & libc::FUTEX_CMD_MASK {
@@ -116,8 +119,9 @@ impl Guest {
             Some(end) if self.clock.time_of(end) <= self.clock.now() => {
                 self.yield_now(id, on_timeout)
             }
-            // On a signal, return `EINTR` from here. The kernel must not execute this call, because it would compare
-            // the deadline with the real clock.
+            // If a signal arrives, the supervisor returns `EINTR` itself. By default, it would hand the interrupted
+            // call to the kernel, but the kernel would compare the deadline with the real clock instead of the virtual
+            // clock.
             Some(_) => self.block_thread(
                 id,
                 wait.until(deadline, on_timeout)
@@ -142,11 +146,12 @@ impl Guest {
         waiters.len()
     }
 
-    /// Wakes each waiter in another process if its futex word has changed, and returns the number woken.
+    /// Wakes the threads outside `process` that are waiting on a shared futex whose value has changed. Returns the
+    /// number of threads woken.
     ///
-    /// A futex in shared memory can have a different address in each process. Comparing values instead of addresses
-    /// avoids having to resolve the mappings. It can cause spurious wake-ups, but futex users must tolerate those
-    /// anyway.
+    /// A futex in shared memory can have a different address in each process, so matching by address would require
+    /// resolving the memory mappings. Checking for changed values is simpler. It can cause spurious wake-ups, but futex
+    /// users must tolerate those anyway.
     fn wake_other_processes(&mut self, process: Id) -> usize {
         let has_changed = |thread: &Thread| {
             awaited_futex(thread).is_some_and(|futex| {
@@ -195,7 +200,7 @@ impl Guest {
         self.block_thread(id, wait)
     }
 
-    /// Hands the lock to the thread that has waited longest.
+    /// Unlocks a PI futex, and hands the lock to the thread that has waited longest.
     fn unlock_pi(&mut self, id: Id, address: u64) -> HandlerResult {
         let Thread {
             tracee, process, ..

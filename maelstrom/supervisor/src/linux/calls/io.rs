@@ -1,6 +1,8 @@
-//! Handles reads, writes and file locks. A call is passed to the kernel only once it is known not to block.
+//! Handles the system calls for reads, writes and file locks. The supervisor lets the kernel execute a call only when
+//! it knows that the call will not block.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
+//! A *guest* is a program that the supervisor runs under ptrace, in virtual (simulated) time. The parameter `id`
+//! identifies the guest thread that made the call.
 
 use std::os::fd::AsFd;
 use std::time::Duration;
@@ -49,7 +51,8 @@ impl Guest {
         self.await_file(id, call, file, PollFlags::IN)
     }
 
-    /// Handles `FIONREAD`. A program may call it in a busy loop to wait for input, so it is treated like a `poll`.
+    /// Handles the `FIONREAD` ioctl. A program may call it in a busy loop to wait for input, so the supervisor treats
+    /// it like a non-blocking `poll`.
     pub(super) fn handle_fionread(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         if !file.poll(PollFlags::IN)?.is_empty() {
@@ -61,7 +64,7 @@ impl Guest {
     pub(super) fn handle_write(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
         let file = self.descriptor(id, arguments[0])?;
-        // A simple write passes only bytes, without a destination address or control messages.
+        // A write is "simple" if it has no destination address and no control messages.
         let is_simple_write = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
             && (call != Sysno::sendto || arguments[4] == 0);
         if is_simple_write && let Some(output) = self.streams.output_of(&file) {
@@ -71,15 +74,17 @@ impl Guest {
                 0,
                 MAX_TRANSFER_BYTES,
             )?;
-            // This is standard output or standard error, so append the bytes directly to the supervisor's buffer. Drain
-            // the pipe first to preserve the order, because short writes bypass the supervisor and may still be there.
+            // The guest is writing to standard output or standard error, so append the bytes directly to the
+            // supervisor's buffer. Small writes are not intercepted, so earlier output may still be in the pipe. Drain
+            // the pipe first to preserve the order.
             output.drain();
             output.bytes.extend(&bytes);
             return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64)));
         }
         match file.file_type() {
-            // A guest has no network access. A simple write fails by itself, because the guest cannot connect an
-            // Internet socket. Only calls that can carry a destination address have to be rejected here.
+            // A guest has no network access. It cannot connect an Internet socket, so the kernel already rejects a
+            // simple write to such a socket. The other calls can carry their own destination address, so they must be
+            // rejected here.
             FileType::Socket if !is_simple_write && is_internet_socket(&file)? => {
                 return Err(Abort::Errno(libc::ENETUNREACH));
             }
@@ -95,8 +100,8 @@ impl Guest {
         Ok(Outcome::PROCEED)
     }
 
-    /// Performs a blocking write on behalf of the guest. The data may not fit into the pipe, so the reader has to run
-    /// between chunks.
+    /// Performs a blocking write on behalf of the guest. The data may not fit into the pipe or socket at once, so it is
+    /// written in chunks. Between chunks, the thread at the receiving end gets a chance to read.
     fn write_in_chunks(
         &mut self,
         id: Id,
@@ -132,7 +137,8 @@ impl Guest {
             match result {
                 Some(count) if bytes_written + count < total => bytes_written += count,
                 Some(_) => return Ok(Outcome::Yield(Resume::Return(total as i64))),
-                // Let the kernel perform the guest's call, so that it reports the error and raises SIGPIPE.
+                // The write failed. Let the kernel run the guest's original call, so that the guest gets the error and
+                // SIGPIPE.
                 None if bytes_written == 0 => return Ok(Outcome::PROCEED),
                 None => return Ok(Outcome::returning(bytes_written as i64)),
             }
@@ -154,8 +160,8 @@ impl Guest {
         self.proceed_unless_busy(id, file, events)
     }
 
-    /// Handles a non-blocking call on a descriptor. The call normally proceeds at once. If the thread is in a busy
-    /// loop, it is first delayed briefly, so that virtual time advances.
+    /// Handles a non-blocking call on a descriptor. The call normally proceeds at once. If the thread is polling in a
+    /// busy loop, the supervisor delays the call briefly, so that virtual time advances.
     fn proceed_unless_busy(
         &mut self,
         id: Id,
@@ -170,7 +176,8 @@ impl Guest {
         Ok(Outcome::Wait(wait))
     }
 
-    /// Handles `flock` and the blocking lock commands of `fcntl` by retrying their non-blocking variants.
+    /// Handles `flock` and the blocking lock commands of `fcntl`. To emulate blocking, the supervisor retries the
+    /// non-blocking variant of the call until the lock is free.
     pub(super) fn lock_file(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (_, [fd, command, lock, ..]) = self.tracee_and_arguments(id);
         let nonblocking_command = match (call, command as i32) {

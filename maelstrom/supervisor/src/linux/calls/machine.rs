@@ -1,6 +1,8 @@
-//! The machine that a guest sees: a few idle cores, fixed memory, and randomness from the seed.
+//! Simulates the machine that a guest sees. The machine has a few idle cores and a fixed amount of memory, and its
+//! random bytes are derived from the run's seed.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
+//! A *guest* is a program that runs under this supervisor, which intercepts its system calls with ptrace. In each
+//! handler, `id` identifies the guest thread that made the call.
 
 use std::io;
 
@@ -12,9 +14,10 @@ use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 
-/// The number of cores that a guest sees, although only one of its threads runs at a time. Runtimes start one worker
-/// thread per core. With fewer cores, one or two blocking tasks could starve a thread pool. With more cores, the
-/// additional workers would cause more ptrace stops.
+/// The number of cores that a guest sees, even though only one of its threads runs at a time.
+///
+/// Language runtimes start one worker thread per core. With fewer cores, one or two blocking tasks could starve a
+/// thread pool. With more cores, the supervisor would have to intercept the system calls of more worker threads.
 const CORES: u64 = 4;
 
 /// The total and the free memory in bytes. Garbage collectors use these values to size their heaps.
@@ -24,8 +27,8 @@ const FREE_MEMORY_BYTES: u64 = 6 << 30;
 /// The maximum number of random bytes that one call returns, as in Linux.
 const MAX_RANDOM_BYTES: usize = (32 << 20) - 1;
 
-/// Guests cannot open paths with these prefixes. The cgroup files reveal real memory usage. All JVMs of a user share an
-/// `hsperfdata` directory, in which each JVM lists and locks the files of the others.
+/// Guests cannot open paths with these prefixes. The cgroup files would reveal the real memory usage. The `hsperfdata`
+/// directory is shared by all of a user's JVMs, so one JVM would list and lock the files of other JVMs.
 const HIDDEN_PATH_PREFIXES: [&str; 2] = ["/sys/fs/cgroup/", "/tmp/hsperfdata_"];
 
 impl Guest {
@@ -48,18 +51,21 @@ impl Guest {
         Ok(bytes.len() as i64)
     }
 
+    /// Answers a system call that asks about the machine or about the guest's resource usage.
     pub(super) fn handle_machine_query(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, [first, second, third, ..]) = self.tracee_and_arguments(id);
         let now = self.clock.now();
         let mut result = 0;
         match call {
+            // The CPU mask takes 8 bytes. The call fails if the buffer is smaller, and otherwise returns the mask's
+            // size.
             Sysno::sched_getaffinity if second < 8 => return Err(Abort::Errno(libc::EINVAL)),
             Sysno::sched_getaffinity => {
                 tracee.write_words(third, [(1 << CORES) - 1])?;
                 result = 8;
             }
             Sysno::sched_getparam => tracee.write_i32(second, 0)?,
-            // The kernel returns 20 minus the nice value.
+            // The kernel returns 20 minus the nice value, and a guest's nice value is 0.
             Sysno::getpriority => result = 20,
             Sysno::getcpu => {
                 for address in [first, second].into_iter().filter(|address| *address != 0) {
@@ -89,15 +95,16 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `personality`, keeping address space randomization disabled.
+    /// Handles the `personality` system call. Whatever flags the guest requests, address space randomization stays
+    /// disabled.
     pub(super) fn set_personality(&mut self, id: Id) -> HandlerResult {
         let persona = self.tracee_and_arguments(id).1[0] | libc::ADDR_NO_RANDOMIZE as u64;
         self.execute_call(id, Sysno::personality, &[persona])
             .map(Outcome::returning)
     }
 
-    /// Returns the simulated contents of a `/proc` or `/sys` file that describes the machine, or `None` for any other
-    /// path.
+    /// Returns the simulated contents of `path`, if it is one of the `/proc` or `/sys` files that describe the machine.
+    /// Returns `None` for any other path.
     pub(super) fn virtual_file(&mut self, path: &str) -> Option<String> {
         Some(match path {
             "/sys/devices/system/cpu/online"

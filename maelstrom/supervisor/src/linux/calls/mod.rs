@@ -1,6 +1,7 @@
 //! Dispatches each intercepted system call to its handler.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
+//! A *guest* is a program that runs under the supervisor. The parameter `id` identifies the guest thread that made the
+//! call.
 
 mod files;
 mod futex;
@@ -22,13 +23,14 @@ use super::guest::Guest;
 use super::thread::{Abort, HandlerResult, Id, Outcome, Resume};
 use super::unsupported_error;
 
-/// The first system call that Linux 5.1 added. This and all later calls have the same number on every architecture.
+/// The lowest-numbered system call that was added in Linux 5.1. Starting with this call, system call numbers are the
+/// same on every architecture.
 const FIRST_UNIFIED_CALL: Sysno = pidfd_send_signal;
 
 impl Guest {
     /// Handles the system call that a thread is entering.
-    // If this architecture lacks one of the calls below, the call's name becomes a variable binding that matches
-    // everything. Denying unreachable patterns turns that mistake into a compile error.
+    // If this architecture lacks one of the calls in the `match` below, the call's name becomes a variable binding,
+    // which matches every call. The later arms are then unreachable, and this lint turns that into a compile error.
     #[deny(unreachable_patterns)]
     pub(super) fn handle_call(&mut self, id: Id) -> HandlerResult {
         let registers = self.thread(id).registers;
@@ -107,30 +109,32 @@ impl Guest {
                 self.handle_path_change(id, call)
             }
             _ if !paths::path_indices(call).is_empty() => self.translate_and_forward(id, call),
-            // Skip syncing to disk. The page cache survives when a guest is killed, so these calls would only cost
-            // time.
+            // Skip syncing to disk. Killing a guest does not clear the page cache, so no data is lost without a sync,
+            // and these calls would only cost time.
             fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),
 
             mmap => self.handle_executable_mmap(id),
             getrandom => self.get_random(id),
             sched_getaffinity | sched_getparam | getcpu | getpriority | sysinfo | getrusage
             | times => self.handle_machine_query(id, call),
-            // Ignore the scheduling calls, because the supervisor does the scheduling. Also ignore `prctl`: the only
-            // intercepted option is PR_SET_DUMPABLE, which would lock the supervisor out of the process.
+            // Ignore the scheduling calls, because the supervisor does the scheduling. Also ignore `prctl`. The
+            // supervisor intercepts `prctl` only for `PR_SET_DUMPABLE`, because that option could lock the supervisor
+            // out of the process.
             sched_setaffinity | sched_setscheduler | sched_getscheduler | sched_setparam
             | setpriority | ioprio_set | prctl => Ok(Outcome::returning(0)),
 
-            // Libraries probe for these calls, and fall back to calls that are simulated. The failure is expected, so
-            // it is not recorded.
+            // Libraries try these calls first, and on `ENOSYS` they fall back to calls that the supervisor simulates.
+            // This failure is expected, so the call is not added to `refused_calls`.
             clone3 | rseq | openat2 | preadv2 | pwritev2 | splice | tee | copy_file_range
             | pidfd_open | sched_getattr | sched_setattr => Err(Abort::Errno(libc::ENOSYS)),
-            // Refuse and record these calls. Programs must already cope without them, because older kernels and some
-            // kernel builds lack them.
+            // Refuse these calls, and add them to `refused_calls`. Portable programs have a fallback for them, because
+            // some kernels are too old or are built without them.
             io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
             | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
             | process_vm_writev | vmsplice | move_pages | migrate_pages => {
                 self.refuse_call(call.name())
             }
+            // Also refuse any other call that was added in Linux 5.1 or later.
             _ if call.id() >= FIRST_UNIFIED_CALL.id() => self.refuse_call(call.name()),
 
             ptrace => Err(unsupported_error("a debugger (the system call ptrace)").into()),
@@ -144,8 +148,8 @@ impl Guest {
         }
     }
 
-    /// Fails a call with `ENOSYS`, as if the kernel did not implement it, and records its name. Most programs have a
-    /// fallback, but some do not.
+    /// Fails a call with `ENOSYS`, as if the kernel did not implement it. Also adds the call's name to `refused_calls`.
+    /// If the guest has no fallback for the call and exits, that list may explain why.
     fn refuse_call(&mut self, name: &'static str) -> HandlerResult {
         self.refused_calls.insert(name);
         Err(Abort::Errno(libc::ENOSYS))

@@ -1,9 +1,13 @@
 //! Handles system calls that take or return a path.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread. Two kinds of paths have to
-//! be translated for the kernel. A *mounted directory* is a real directory that guests see under a different, fixed
-//! path. Paths under `/proc` contain *virtual IDs*, the process and thread IDs that a guest sees instead of the real
-//! ones. Translated paths are stored in the *scratch space*, which is memory that the supervisor shares with the guest.
+//! A *guest* is a program that the supervisor traces. The `id` parameter of the methods below identifies the guest
+//! thread that made the call. The supervisor must translate two kinds of paths before the kernel sees them:
+//!
+//! - Paths in a *mounted directory*, which is a real directory that guests see under a different, fixed path.
+//! - Paths under `/proc` that contain *virtual IDs*. These are the process and thread IDs that a guest sees instead of
+//!   the real IDs.
+//!
+//! Translated paths are stored in the *scratch space*, which is memory that the supervisor shares with the guest.
 
 use std::ffi::OsString;
 use std::io;
@@ -22,8 +26,8 @@ use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 /// The maximum path length in bytes, including the null terminator.
 const PATH_MAX: usize = libc::PATH_MAX as usize;
 
-/// The scratch space is divided into slots of `PATH_MAX` bytes, and this slot holds a call's result. Slots 0 and 1 hold
-/// the call's path arguments.
+/// The slot of the scratch space that holds a call's result. Each slot is `PATH_MAX` bytes long. Slots 0 and 1 hold the
+/// call's path arguments.
 const RESULT_SLOT: usize = 2;
 
 /// Returns the indices of the path arguments of `call`.
@@ -45,7 +49,7 @@ pub(super) fn path_indices(call: Sysno) -> &'static [usize] {
     }
 }
 
-/// A system call whose paths are translated for the kernel.
+/// A system call whose paths have been translated for the kernel.
 pub(in crate::platform) struct PathCall {
     tracee: Tracee,
     pub arguments: [u64; 6],
@@ -61,12 +65,15 @@ impl PathCall {
         self.paths[index].as_deref()
     }
 
-    /// Resolves the path argument at `index` to a path that the supervisor itself can open. A relative path is resolved
-    /// against the directory descriptor in the preceding argument, or else against the guest's working directory.
-    /// Returns `None` if the path is unreadable, or if its meaning depends on the process that opens it.
+    /// Resolves the path argument at `index` to a path that the supervisor itself can open. Returns `None` if the path
+    /// is unreadable, or if its meaning depends on the process that opens it.
+    ///
+    /// If the preceding argument is a directory descriptor, a relative path starts at that directory. Otherwise it
+    /// starts at the guest's working directory.
     pub fn resolve_path(&self, index: usize) -> Option<PathBuf> {
         let (path, Tracee(id)) = (self.path(index)?, self.tracee);
-        // Skip these paths, because they would refer to the supervisor's own descriptors.
+        // If the supervisor opened one of the following paths, it would reach its own descriptors instead of the
+        // guest's.
         if [
             "/dev/fd",
             "/dev/stdin",
@@ -127,7 +134,7 @@ impl Guest {
         mounted_path.or_else(|| self.with_real_ids(path.to_str()?))
     }
 
-    /// Translates the virtual IDs in a path under `/proc`. Returns `None` if there are none.
+    /// Replaces the virtual IDs in a path under `/proc` with real IDs. Returns `None` if the path has no virtual IDs.
     fn with_real_ids(&self, path: &str) -> Option<PathBuf> {
         let components: Vec<String> = path
             .strip_prefix("/proc/")?
@@ -156,7 +163,7 @@ impl Guest {
         Ok(SHARED_ADDRESS + offset as u64)
     }
 
-    /// Forwards a translated call to the kernel. This is for calls whose result the supervisor does not need.
+    /// Forwards a translated call to the kernel. Use this if the supervisor does not need the call's result.
     pub(super) fn forward_call(
         &mut self,
         id: Id,
@@ -181,7 +188,8 @@ impl Guest {
         let translated_call = self.translate_paths(id, call)?;
         let result = self.execute_call(id, call, &translated_call.arguments)?;
         let indices = match call {
-            // Skip the first path. It is the target of the link, and its directory does not change.
+            // Skip the first path, which is the file that the new link points to. Only the directory of the second path
+            // changes.
             Sysno::linkat | Sysno::symlinkat => &path_indices(call)[1..],
             _ => path_indices(call),
         };
@@ -253,7 +261,8 @@ fn read_path(tracee: Tracee, address: u64) -> Option<PathBuf> {
     // Try a small buffer first, because nearly all paths are short.
     [256, PATH_MAX].into_iter().find_map(|size| {
         let mut bytes = vec![0xff; size];
-        // A path at the end of a mapping causes a partial read, which is enough if it includes the terminator.
+        // The read fails partway if the path lies near the end of a memory mapping. Ignore the error, because the bytes
+        // that were read are enough if they include the null terminator.
         let _ = tracee.read(address, &mut bytes);
         bytes.truncate(bytes.iter().position(|byte| *byte == 0)?);
         Some(OsString::from_vec(bytes).into())

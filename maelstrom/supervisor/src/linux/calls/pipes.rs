@@ -1,6 +1,7 @@
-//! Creates pipes with a fixed size, and opens named pipes.
+//! Handles the system calls for pipes. Every pipe that a guest creates has the same fixed capacity.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
+//! A *guest* is a program that runs under the supervisor. In each handler, `id` identifies the guest thread that made
+//! the system call.
 
 use std::fs::File;
 use std::os::fd::AsFd;
@@ -26,8 +27,9 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. Growing a pipe fails, as it does for a user over the pipe quota. The
-    /// pipes of standard output and standard error are really larger, but report the same fixed size as all others.
+    /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. An attempt to grow a pipe fails, as if the user had exceeded the
+    /// kernel's pipe quota. The pipes for standard output and standard error are in fact larger than the fixed
+    /// capacity, but the guest is told the fixed capacity for them too.
     pub(super) fn handle_pipe_size(&mut self, id: Id) -> HandlerResult {
         let (_, [fd, command, size, ..]) = self.tracee_and_arguments(id);
         if command as i32 == libc::F_SETPIPE_SZ && size as u32 as usize > pipe::capacity() {
@@ -40,8 +42,9 @@ impl Guest {
         })
     }
 
-    /// Handles `F_SETFL` and `FIONBIO`. Standard output and standard error always stay in blocking mode. Writes to them
-    /// never block in virtual time, and `EAGAIN` would reveal the capacity of the pipe.
+    /// Handles `F_SETFL` and `FIONBIO`. For standard output and standard error, the call succeeds but leaves the pipe
+    /// in blocking mode. In non-blocking mode, a write could fail with `EAGAIN`, which would reveal the pipe's real
+    /// capacity. Blocking mode is harmless, because writes to these pipes never wait in virtual time.
     pub(super) fn set_status_flags(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         Ok(match self.streams.output_of(&file) {
@@ -50,8 +53,8 @@ impl Guest {
         })
     }
 
-    /// Handles an `openat` of the named pipe at `path`. The thread waits in the supervisor until the other end is
-    /// opened. That may never happen: .NET's debugger thread, for example, waits like this for the whole run.
+    /// Handles an `openat` call for the named pipe at `path`. The supervisor suspends the thread until the other end is
+    /// opened. The wait may never end: .NET's debugger thread, for example, waits like this for the whole run.
     pub(super) fn open_fifo(
         &mut self,
         id: Id,
@@ -59,8 +62,8 @@ impl Guest {
         path: &Path,
         inode: Inode,
     ) -> HandlerResult {
-        // If `fifo` is set, the thread is retrying its call because another thread has opened the other end (see
-        // below).
+        // If `fifo` is set, another thread has opened the other end and woken this thread, which is now retrying its
+        // call.
         if let Some(_both_ends) = self.thread(id).fifo.take() {
             return self
                 .execute_call(id, Sysno::openat, &call.arguments)
@@ -81,7 +84,7 @@ impl Guest {
                 if other.inode == end.inode && other.is_writer != end.is_writer)
         });
         if let Some(peer) = peer {
-            // While the supervisor has both ends open, neither thread blocks in the kernel.
+            // Open both ends in the supervisor, so that neither thread's `openat` blocks in the kernel.
             let both_ends = File::options().read(true).write(true).open(path)?;
             pipe::shrink(both_ends.as_fd());
             peer.fifo = Some(Descriptor::new(both_ends.into())?);

@@ -1,6 +1,7 @@
-//! Handles the calls that wait on several descriptors: `epoll`, `poll` and `select`.
+//! Handles the system calls that wait on several file descriptors: `epoll`, `poll` and `select`.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
+//! The supervisor runs a program, the *guest*, in virtual time. The parameter `id` identifies the guest thread that
+//! made the system call.
 
 use std::time::Duration;
 
@@ -16,10 +17,11 @@ use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, 
 /// The maximum number of descriptors in one call, which is Linux's default for `fs.nr_open`.
 const MAX_FILES: usize = 1 << 20;
 
-/// The events to poll for each of the three `select` sets: read, write and exception.
+/// The events to poll for in each of the three `select` sets: read, write and exception.
 const SELECT_POLLED_EVENTS: [PollFlags; 3] = [PollFlags::IN, PollFlags::OUT, PollFlags::PRI];
 
-/// The events that make a descriptor ready in each set. Errors and hang-ups do not count for the exception set.
+/// For each set, the events that make a descriptor ready. Errors and hang-ups do not make a descriptor ready in the
+/// exception set.
 const SELECT_READY_EVENTS: [PollFlags; 3] = [
     PollFlags::IN.union(PollFlags::HUP).union(PollFlags::ERR),
     PollFlags::OUT.union(PollFlags::ERR),
@@ -32,7 +34,7 @@ struct SelectEntry {
     set: usize,
     fd: usize,
     file: Descriptor,
-    /// The events that a poll of the descriptor has reported.
+    /// The events that were reported when the descriptor was polled.
     events: PollFlags,
 }
 
@@ -53,6 +55,7 @@ impl Guest {
         self.await_files(id, timeout, |guest| {
             // An epoll descriptor is readable exactly when it has events.
             let event = Event::Files(vec![(guest.descriptor(id, fd)?, PollFlags::IN)]);
+            // The call returns 0 if it times out. The deadline is `None` here, because `await_files` fills it in.
             Ok(Wait::new(event, Resume::Proceed)
                 .until(None, Resume::Return(0))
                 .with_signal_mask(mask))
@@ -74,8 +77,10 @@ impl Guest {
             let mut files = Vec::new();
             let mut has_invalid_fd = false;
             for entry in &mut entries {
+                // The first four bytes are `fd`, and the next two are `events`.
                 let [a, b, c, d, low, high, ..] = *entry;
-                // Clear `revents` here, because the call never reaches the kernel if it times out.
+                // Clear `revents`, the last two bytes. If the call times out, it never reaches the kernel, which would
+                // normally clear that field.
                 entry[6..].fill(0);
                 let Ok(fd) = u64::try_from(i32::from_ne_bytes([a, b, c, d])) else {
                     continue;
@@ -92,7 +97,7 @@ impl Guest {
             tracee.write(address, entries.as_flattened())?;
             let wait = Wait::new(Event::Files(files), Resume::Proceed).with_signal_mask(mask);
             Ok(if has_invalid_fd {
-                // The kernel reports POLLNVAL without blocking.
+                // Let the kernel execute the call right away. It reports `POLLNVAL` without blocking.
                 wait.until(Some(guest.clock.after(Duration::ZERO)), Resume::Proceed)
             } else {
                 wait.until(None, Resume::Return(0))
@@ -113,15 +118,15 @@ impl Guest {
         let mask = read_mask(tracee, mask)?;
         let end = timeout.map(|duration| self.clock.now() + duration);
         let on_signal = end.map_or(Resume::Proceed, |end| Resume::InterruptSelect { end });
-        // Complete the call in the supervisor, because the kernel would overwrite the timeout with the remaining real
-        // time.
+        // The supervisor completes the call itself. A `select` writes the remaining time into its timeout argument, and
+        // the kernel would write real time instead of virtual time.
         let resume = Resume::FinishSelect { end };
         self.await_files(id, timeout, |guest| {
             let files = guest
                 .select_entries(id)?
                 .into_iter()
-                // Skip a descriptor if it has a hang-up that its set does not report. Otherwise, the hang-up would end
-                // every wait immediately.
+                // Skip a descriptor that has an event but is not ready, such as a hung-up descriptor in the exception
+                // set. Otherwise, that event would end every wait immediately.
                 .filter(|entry| entry.events.is_empty() || entry.is_ready())
                 .map(|entry| (entry.file, SELECT_POLLED_EVENTS[entry.set]))
                 .collect();
@@ -163,8 +168,8 @@ impl Guest {
         Ok(Outcome::returning(count))
     }
 
-    /// Lets the kernel execute a `select` that a pending signal will interrupt. Then replaces the remaining real time,
-    /// which the kernel reports, with the virtual time that remains until `end`.
+    /// Lets the kernel execute a `select`, which a pending signal will interrupt. The kernel writes the remaining real
+    /// time into the timeout argument. This method then overwrites that value with the virtual time left until `end`.
     pub(in crate::platform) fn interrupt_select(&mut self, id: Id, end: Duration) -> HandlerResult {
         let tracee = self.thread(id).tracee;
         self.finish_call(tracee)?;
@@ -180,7 +185,7 @@ impl Guest {
             Some(Sysno::pselect6) => timespec(remaining),
             _ => timeval(remaining),
         };
-        // Linux ignores a timeout that is not writable.
+        // Like Linux, ignore the error if the timeout argument points to memory that is not writable.
         let _ = tracee.write_words(timeout, words);
     }
 
@@ -209,9 +214,11 @@ impl Guest {
         Ok(entries)
     }
 
-    /// Blocks the thread on the `Wait` returned by `build_wait`. A zero timeout normally lets the call proceed at once.
-    /// The exception is a thread that keeps polling in a busy loop, which is blocked briefly so that virtual time
-    /// advances.
+    /// Blocks the thread on the `Wait` that `build_wait` returns. If that `Wait` has no deadline, `timeout` determines
+    /// the deadline.
+    ///
+    /// With a zero timeout, the call normally proceeds at once. But if the thread keeps polling in a busy loop, it is
+    /// blocked briefly so that virtual time advances.
     fn await_files(
         &mut self,
         id: Id,

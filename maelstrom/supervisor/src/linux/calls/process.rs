@@ -1,7 +1,8 @@
-//! Handles the system calls that use virtual process IDs, including waits for child processes.
+//! Handles the system calls that take or return process IDs, including the calls that wait for a child process.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread. A guest sees *virtual IDs*,
-//! which are derived from the seed, instead of the kernel's real process and thread IDs.
+//! A *guest* is a program that runs under the supervisor. A guest does not see the kernel's real process and thread
+//! IDs. It sees *virtual IDs*, which are derived from the seed. In each handler, `id` identifies the guest thread that
+//! made the system call.
 
 use syscalls::Sysno;
 
@@ -9,8 +10,8 @@ use crate::platform::guest::Guest;
 use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
 
 impl Guest {
-    /// Handles the calls that get or set thread, process, group and session IDs. Process groups exist only in the
-    /// supervisor.
+    /// Handles the calls that get or set thread, process, group and session IDs. The supervisor emulates process
+    /// groups, so the kernel never sees a change of group.
     pub(super) fn handle_id_call(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (_, [first, second, ..]) = self.tracee_and_arguments(id);
         let caller_process = self.thread(id).process;
@@ -49,7 +50,8 @@ impl Guest {
         }))
     }
 
-    /// Handles a `prlimit64` call with a nonzero process ID, which has to be translated to the real ID.
+    /// Handles a `prlimit64` call whose process ID is nonzero. That ID is virtual, so it must be translated to the real
+    /// ID.
     pub(super) fn handle_prlimit(&mut self, id: Id) -> HandlerResult {
         let (_, [target, resource, new, old, ..]) = self.tracee_and_arguments(id);
         let thread = self
@@ -61,8 +63,8 @@ impl Guest {
             .map(Outcome::returning)
     }
 
-    /// Returns the processes that match `selector`, the `pid` argument of a `kill` or `wait4` call by the process
-    /// `caller`.
+    /// Returns the processes that match `selector`, which is interpreted like the `pid` argument of `kill` or `wait4`.
+    /// `caller` is the process that made the call.
     pub(super) fn processes_matching(&self, caller: Id, selector: i32) -> Vec<Id> {
         self.processes
             .iter()
@@ -103,6 +105,7 @@ impl Guest {
                 return self.block_thread(id, wait.on_signal(Some(Resume::Interrupt)));
             }
             if call == Sysno::waitid {
+                // Zero the start of `info` to tell the caller that no child has exited.
                 tracee.write_words(c, [0; 4])?;
             }
             return self.yield_now(id, Resume::Return(0));
@@ -116,6 +119,7 @@ impl Guest {
             let result =
                 self.execute_call(id, call, &[libc::P_PID.into(), real_id, c, options, 0])?;
             if result == 0 && c != 0 {
+                // The kernel wrote real IDs and times to `info`. Replace them with virtual ones.
                 self.virtualize_stored_info(id, c)?;
             }
             result

@@ -1,8 +1,8 @@
-//! Handles signals. The kernel queues and delivers them, and the supervisor wakes any blocked thread that a signal
-//! should interrupt.
+//! Handles signals. The kernel queues and delivers the signals. If a signal should interrupt a blocked thread, the
+//! supervisor wakes that thread.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread. A guest sees *virtual IDs*
-//! instead of the kernel's real process and thread IDs.
+//! A *guest* is a supervised program. In this module, the parameter `id` identifies the guest thread that made the
+//! system call. A guest sees *virtual IDs* instead of the kernel's real process and thread IDs.
 
 use std::io;
 
@@ -21,7 +21,7 @@ const IGNORED_BY_DEFAULT: u64 = signal_bit(libc::SIGCHLD)
     | signal_bit(libc::SIGURG)
     | signal_bit(libc::SIGWINCH);
 
-/// The indices of `si_utime` and `si_stime` in a [`SignalInfo`].
+/// The indices of `si_utime` and `si_stime` in a [`SignalInfo`], which is a `siginfo_t` viewed as an array of `i32`.
 const CPU_TIME_INDICES: std::ops::Range<usize> = 8..12;
 
 const fn signal_bit(signal: i32) -> u64 {
@@ -42,7 +42,7 @@ fn read_info(tracee: Tracee, address: u64) -> io::Result<SignalInfo> {
     Ok(fields.map(i32::from_ne_bytes))
 }
 
-/// The signal state of a thread, as masks.
+/// A thread's pending, blocked and ignored signals, each as a bit mask.
 struct SignalMasks {
     pending: u64,
     blocked: u64,
@@ -58,8 +58,8 @@ impl SignalMasks {
             u64::from_str_radix(digits.trim(), 16).ok()
         };
         Some(SignalMasks {
-            // Ignore `SIGSTOP`. Only the supervisor's watchdog sends it, to interrupt a running thread. If the thread
-            // has blocked in the meantime, the signal must not wake it.
+            // Never count `SIGSTOP` as pending. Only the supervisor's watchdog sends that signal, in order to interrupt
+            // a running thread. If the thread has started to wait since then, the signal must not wake it.
             pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !signal_bit(libc::SIGSTOP),
             blocked: mask("SigBlk:")?,
             ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
@@ -105,10 +105,10 @@ impl Guest {
         }
     }
 
-    /// Handles the calls that send a signal. A guest can signal only its own processes.
+    /// Handles the system calls that send a signal. A guest can signal only its own processes.
     pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
-        // These two calls take the process ID before the thread ID.
+        // The target is normally the first argument. In these two calls, it is the second, after a process ID.
         let target_index = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
         let (target, signal) = (
             arguments[target_index] as Id,
@@ -119,13 +119,14 @@ impl Guest {
         if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
             let mut info = read_info(tracee, arguments[target_index + 2])?;
             info[0] = signal;
-            // Keep the payload only if user processes may send its `si_code`. The other codes are reserved for the
-            // kernel.
+            // Keep the payload only if the kernel lets a user process send this `si_code`. The kernel reserves
+            // `SI_TKILL` and all nonnegative codes for itself.
             payload = Some(info).filter(|_| {
                 info[SIGNAL_CODE_INDEX] < 0 && info[SIGNAL_CODE_INDEX] != libc::SI_TKILL
             });
         }
-        // Signal 0 only tests whether a process exists. Pretend that the parent of the guest's first process exists.
+        // Signal 0 only tests whether a process exists. `EXTERNAL_PARENT_ID` is the made-up parent ID of the guest's
+        // initial process. Pretend that this parent exists.
         if (target, signal) == (EXTERNAL_PARENT_ID, 0) {
             return Ok(Outcome::returning(0));
         }
@@ -144,7 +145,8 @@ impl Guest {
         };
         if receivers.is_empty() {
             // An ID below the range of virtual IDs may belong to a real process outside the guest, so return `EPERM`
-            // for it. With `ESRCH`, a program would assume that the process is dead, and delete its lock files.
+            // for such an ID. `ESRCH` would tell the guest that the process is dead, and the guest might then delete
+            // that process's lock files.
             let is_real = (1..FIRST_ID_RANGE.start).contains(&target);
             return Err(Abort::Errno(if is_real {
                 libc::EPERM
@@ -157,6 +159,7 @@ impl Guest {
         }
 
         for process in receivers {
+            // A process's leader is its main thread, which has the same ID as the process.
             let Some(leader) = self.threads.get(&process).map(|thread| thread.tracee) else {
                 continue;
             };
@@ -177,6 +180,7 @@ impl Guest {
                 thread.pending_signals = PendingSignals::Possible;
             }
         }
+        // The calling thread is gone if the signal killed its own process.
         Ok(if self.threads.contains_key(&id) {
             Outcome::Yield(Resume::Return(0))
         } else {
@@ -190,6 +194,7 @@ impl Guest {
         if call == Sysno::rt_sigsuspend {
             let mask = read_mask(tracee, set)?;
             self.thread(id).pending_signals = PendingSignals::Possible;
+            // This call waits for no event. Only a signal ends the wait.
             let wait = Wait::new(Event::Never, Resume::Proceed).with_signal_mask(mask);
             return self.block_thread(id, wait);
         }
@@ -207,7 +212,8 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles a signal that the kernel is about to deliver. Returns the signal number, or 0 to suppress the signal.
+    /// Handles a signal that the kernel is about to deliver. Returns the number of the signal to deliver, or 0 to
+    /// suppress the signal.
     pub(in crate::platform) fn signal_to_deliver(
         &mut self,
         id: Id,
@@ -215,7 +221,8 @@ impl Guest {
     ) -> Result<i32, Abort> {
         let tracee = self.thread(id).tracee;
         let info = tracee.signal_info()?;
-        // A read of the CPU's timestamp counter traps with `SIGSEGV`. Emulate the read, and suppress the signal.
+        // An instruction that reads the CPU's timestamp counter traps with `SIGSEGV`. Emulate the instruction, and
+        // suppress the signal.
         if signal == libc::SIGSEGV && info[SIGNAL_CODE_INDEX] == libc::SI_KERNEL {
             let registers = tracee.registers()?;
             let mut code = [0; 4];
@@ -234,7 +241,7 @@ impl Guest {
         Ok(signal)
     }
 
-    /// Replaces real IDs and times in a `siginfo_t` in the guest's memory.
+    /// Rewrites the `siginfo_t` at `address` in the guest's memory, so that it reveals no real IDs or CPU times.
     pub(super) fn virtualize_stored_info(&self, id: Id, address: u64) -> io::Result<()> {
         let tracee = self.threads[&id].tracee;
         let info = self.virtualize_signal_info(id, read_info(tracee, address)?);
@@ -243,8 +250,8 @@ impl Guest {
 
     fn virtualize_signal_info(&self, id: Id, mut info: SignalInfo) -> SignalInfo {
         if matches!(info[SIGNAL_CODE_INDEX], libc::SI_USER | libc::SI_TKILL) {
-            // The supervisor is the real sender. Report the receiving process as the sender instead, because runtimes
-            // check that a signal came from their own process.
+            // The supervisor sent this signal on the guest's behalf. Name the receiving process as the sender instead,
+            // because language runtimes check that a signal came from their own process.
             info[SIGNAL_SENDER_INDEX] = self.threads[&id].process;
         } else if info[0] == libc::SIGCHLD {
             let child = self

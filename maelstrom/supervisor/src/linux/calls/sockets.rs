@@ -1,5 +1,5 @@
 //! Handles the system calls that involve socket addresses. A guest (a supervised program) has no network access, but it
-//! may use Unix sockets and listen on a port.
+//! may use Unix sockets and listen on a port. In each handler, `id` identifies the thread that made the call.
 
 use std::ffi::OsStr;
 use std::os::fd::AsFd;
@@ -21,14 +21,15 @@ const ADDRESS_DATA_OFFSET: usize = size_of::<libc::sa_family_t>();
 const FIRST_EPHEMERAL_PORT: u16 = 32768;
 
 impl Guest {
-    /// Handles `connect`. Connections to peers outside the guest are rejected, because those peers would
-    /// answer in real time.
+    /// Handles `connect`. A guest may not connect to an outside process, because that process would answer in real time
+    /// instead of virtual time.
     pub(super) fn handle_connect(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         let option = |name| socket::option(file.as_fd(), name);
-        // A Unix connection is attempted only if the guest has a listening socket of its own. Other Unix sockets and
-        // datagram sockets get an ordinary error, because the C library tries them for its name service cache and for
-        // DNS, and works without either. Any other connection ends the simulation.
+        // If the guest has a listening socket, it may be connecting to itself, so the kernel handles its Unix
+        // connections. All other Unix connections fail with an ordinary error, and so do datagram connections. The C
+        // library tries a Unix socket for its name service cache and a datagram socket for DNS, and it tolerates both
+        // errors. Any other connection ends the simulation.
         match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
             (libc::AF_UNIX, _) if self.has_listened => {
                 self.forward_with_unix_address(id, Sysno::connect)
@@ -39,8 +40,8 @@ impl Guest {
         }
     }
 
-    /// Handles `bind`. For an Internet socket, the requested port is only recorded, and the socket is bound to any free
-    /// port. Concurrent guests that request the same port therefore do not collide.
+    /// Handles `bind`. An Internet socket is bound to any free port instead of the requested port, so that concurrent
+    /// guests that request the same port do not collide. The requested port is saved for `getsockname`.
     pub(super) fn handle_bind(&mut self, id: Id) -> HandlerResult {
         let (_, [fd, _, length, ..]) = self.tracee_and_arguments(id);
         let file = self.descriptor(id, fd)?;
@@ -63,7 +64,8 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `getsockname`, which reports the port that the guest requested.
+    /// Handles `getsockname`. Reports the port that the guest requested, not the port that the socket is really bound
+    /// to.
     pub(super) fn handle_getsockname(&mut self, id: Id) -> HandlerResult {
         let (tracee, arguments @ [fd, address, length, ..]) = self.tracee_and_arguments(id);
         let socket = Inode::from(&self.descriptor(id, fd)?.stat);
@@ -78,8 +80,8 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Forwards a `bind` or `connect` to the kernel, translating the socket's path from the guest's view to the real
-    /// path if necessary.
+    /// Forwards a `bind` or `connect` on a Unix socket to the kernel. Some of the guest's paths are redirected, so this
+    /// first translates the socket's path to the real path on the host.
     fn forward_with_unix_address(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let address = self.read_address(id)?;
         let (family, path) = address.split_at(ADDRESS_DATA_OFFSET);

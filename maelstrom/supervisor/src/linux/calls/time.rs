@@ -1,6 +1,6 @@
-//! Handles the system calls that read a clock or sleep.
+//! Handles the system calls for sleeping and for reading clocks.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
+//! A *guest* is a supervised program, and the parameter `id` identifies the guest's thread that made the system call.
 
 use std::time::Duration;
 
@@ -11,13 +11,17 @@ use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
 
-/// Longer times are clamped to this number of seconds, so that sums cannot overflow.
+/// The maximum number of seconds in a guest's `timespec` or `timeval`. Larger values are clamped, so that adding two
+/// times cannot overflow.
 const MAX_SECONDS: u64 = 1 << 33;
 
 impl Guest {
-    /// Handles a system call that reads a clock. A guest normally reads its clocks through the vDSO, without a system
-    /// call. It makes the call if it bypasses the vDSO, or if it has exceeded the limit on clock reads at one virtual
-    /// time. In the latter case, the thread is assumed to be spinning, and is delayed so that virtual time advances.
+    /// Handles `clock_gettime`, `gettimeofday` or `time`.
+    ///
+    /// A guest normally reads its clocks through the vDSO, without a system call. The supervisor sees a system call in
+    /// two cases. Either the guest has bypassed the vDSO, or it has read its clocks too often while virtual time stood
+    /// still. In the second case, the supervisor assumes that the thread is spinning, and delays the thread so that
+    /// virtual time advances.
     pub(super) fn read_clock(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, [first, second, ..]) = self.tracee_and_arguments(id);
         let mut result = 0;
@@ -58,6 +62,7 @@ impl Guest {
         if time.is_zero() || end <= self.clock.now() {
             return self.yield_now(id, Resume::Return(0));
         }
+        // Only a relative sleep reports its remaining time when it is interrupted.
         let address = if is_absolute { 0 } else { remaining_address };
         let wait = Wait::new(Event::Never, Resume::Return(0))
             .until(Some(deadline), Resume::Return(0))
@@ -65,7 +70,8 @@ impl Guest {
         self.block_thread(id, wait)
     }
 
-    /// Interrupts a sleep, and writes the time remaining until `end` to `address`.
+    /// Interrupts a sleep that would have lasted until `end`. Stores the remaining time at `address` in the guest's
+    /// memory.
     pub(in crate::platform) fn interrupt_sleep(
         &mut self,
         id: Id,

@@ -1,6 +1,8 @@
-//! Emulates, in virtual time, the timers that send a signal or make a descriptor readable.
+//! Emulates `alarm`, `setitimer`, POSIX timers and timerfds in virtual (simulated) time. When such a timer fires, it
+//! sends a signal or makes a descriptor readable.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
+//! A *guest* is a program that runs under the supervisor. In the handlers for system calls, the parameter `id`
+//! identifies the guest's thread that made the call.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -27,8 +29,8 @@ enum TimerId {
     /// The timer that `alarm` and `setitimer` share.
     Alarm,
     Posix(i32),
-    /// A timerfd, identified by its descriptor. The guest actually holds an eventfd, which behaves the same for reads
-    /// and polls.
+    /// A timerfd, identified by its descriptor. The supervisor gives the guest an eventfd in place of a real timerfd.
+    /// The two behave the same when they are read or polled.
     File(i32),
 }
 
@@ -41,12 +43,13 @@ enum Action {
         /// The thread that receives the signal, or `None` for the whole process.
         thread: Option<Id>,
     },
-    /// Increments an eventfd, unless the guest has closed it. The field is the eventfd's *kernel ID*, which is shown in
-    /// `/proc` and is the same for all duplicates of a descriptor.
+    /// Increments an eventfd, unless the guest has closed it. The field is the eventfd's *kernel ID*. Linux shows this
+    /// ID in `/proc`, and all duplicates of a descriptor have the same ID.
     Eventfd(u64),
 }
 
 struct Timer {
+    /// The clock that absolute expiration times refer to, such as `CLOCK_MONOTONIC`.
     clock: i32,
     action: Action,
     /// The next expiration, or `None` if the timer is disarmed.
@@ -86,7 +89,8 @@ impl Timers {
     }
 }
 
-/// A new setting for a timer. As in `struct itimerspec`, `value` is the first expiration, and zero disarms the timer.
+/// A new setting for a timer, like `struct itimerspec`. `value` specifies the first expiration. A `value` of zero
+/// disarms the timer.
 struct Setting {
     interval: Duration,
     value: Duration,
@@ -113,6 +117,7 @@ impl Guest {
             };
             let lateness = (now - self.clock.time_of(deadline)).as_nanos();
             let interval = timer.interval.as_nanos();
+            // Schedule the next expiration. A one-shot timer has a zero interval, so `checked_rem` returns `None`.
             if let Some(period_offset) = lateness.checked_rem(interval) {
                 let next = timer.interval - Duration::from_nanos(period_offset as u64);
                 timer.deadline = Some(Deadline::Virtual(now + next));
@@ -150,8 +155,8 @@ impl Guest {
         Ok(())
     }
 
-    /// Finds the eventfd with the kernel ID `expected_id`. Its original descriptor was `fd`, but the process may since
-    /// have duplicated that descriptor and closed the original.
+    /// Finds the eventfd whose kernel ID is `expected_id`. Tries the original descriptor, `fd`, first. The process may
+    /// have duplicated `fd` and then closed it, so the fallback is to search all of the process's descriptors.
     fn find_eventfd(&self, process: Id, fd: i32, expected_id: u64) -> Option<Descriptor> {
         let duplicate_if_matching = |fd: u64| {
             let file = self.descriptor(process, fd).ok()?;
@@ -167,7 +172,7 @@ impl Guest {
         })
     }
 
-    /// Returns the key of the process's alarm timer, creating the timer if necessary.
+    /// Creates the alarm timer of the calling process if it does not exist yet. Returns the timer's key in `Timers`.
     fn ensure_alarm_timer(&mut self, id: Id) -> (Id, TimerId) {
         let key = (self.thread(id).process, TimerId::Alarm);
         let action = signal_action(libc::SIGALRM, 0, 0, None);
@@ -199,7 +204,8 @@ impl Guest {
             let value = read_timeval(tracee, second + 16)?.unwrap_or_default();
             (setting, result_address) = (Some(Setting::relative(interval, value)), third);
         }
-        // Only `ITIMER_REAL` can fire. The other two timers count CPU time, and computation takes no virtual time.
+        // Only `ITIMER_REAL` can fire. `ITIMER_VIRTUAL` and `ITIMER_PROF` count CPU time, which never advances here
+        // because computation takes no virtual time.
         let mut old = [Duration::ZERO; 2];
         if first as i32 == libc::ITIMER_REAL {
             old = self.set_timer(key, setting)?;
@@ -266,7 +272,8 @@ impl Guest {
             if fd >= 0 {
                 let file = self.descriptor(id, fd as u64)?;
                 let action = Action::Eventfd(eventfd_id(&file).ok_or(Abort::Errno(libc::ENOSYS))?);
-                // The kernel reuses IDs, so an older timer with the same ID must have been closed.
+                // The kernel reuses the IDs of closed eventfds. If an older timer has this ID, its eventfd has been
+                // closed, so remove that timer.
                 self.timers.0.retain(|_, timer| {
                     !matches!((timer.action, action), (Action::Eventfd(a), Action::Eventfd(b)) if a == b)
                 });
@@ -278,7 +285,8 @@ impl Guest {
 
         let file = self.descriptor(id, first)?;
         let kernel_id = eventfd_id(&file);
-        // Find the timer by its kernel ID, because the descriptor may be a duplicate or inherited from another process.
+        // Find the timer by its kernel ID instead of its descriptor. The descriptor may be a duplicate, or may have
+        // been inherited from another process.
         let key = self
             .timers
             .0
@@ -288,13 +296,13 @@ impl Guest {
             .ok_or(Abort::Errno(libc::EINVAL))?;
         let is_settime = call == Sysno::timerfd_settime;
         if is_settime && !file.poll(rustix::event::PollFlags::IN)?.is_empty() {
-            // A new setting discards the expirations that were not read.
+            // A new setting discards any expirations that the guest has not read yet.
             rustix::io::read(&file, &mut [0; 8]).map_err(io::Error::from)?;
         }
         self.get_or_set_timer(id, key, is_settime)
     }
 
-    /// Handles the `settime` and `gettime` calls for both POSIX timers and timerfds.
+    /// Handles `timer_settime`, `timer_gettime`, `timerfd_settime` and `timerfd_gettime`.
     fn get_or_set_timer(&mut self, id: Id, key: (Id, TimerId), is_settime: bool) -> HandlerResult {
         let (tracee, [_, second, new, old, ..]) = self.tracee_and_arguments(id);
         let (mut setting, mut result_address) = (None, second);
@@ -311,7 +319,8 @@ impl Guest {
         Ok(Outcome::returning(0))
     }
 
-    /// Applies a setting if there is one. Returns the previous interval and remaining time.
+    /// Applies `setting` to a timer, or only reads the timer if `setting` is `None`. Returns the timer's previous
+    /// setting, as `[interval, remaining time]`.
     fn set_timer(
         &mut self,
         key: (Id, TimerId),
@@ -333,8 +342,8 @@ impl Guest {
             } else {
                 clock.after(setting.value)
             };
-            // Timers fire only at the start of `Guest::run`, so a deadline that has already passed is moved to the
-            // earliest time at which a timeout can next expire.
+            // Timers fire only at the start of `Guest::run`, so this timer cannot fire immediately. If its deadline has
+            // already passed, replace the deadline with a zero timeout, which expires as soon as possible.
             let deadline = if clock.has_expired(deadline) {
                 clock.after(Duration::ZERO)
             } else {

@@ -1,13 +1,16 @@
-//! Fast paths that let Go's runtime wake a thread or sleep very briefly without a ptrace stop.
+//! Fast paths that let Go's runtime wake a thread or sleep very briefly without a system call.
 //!
-//! For each message, Go's monitor thread is woken, sleeps twice for 20 µs, and then wakes another thread to run the
-//! handler. These four system calls cause half of a Go program's ptrace stops. The first time that the runtime makes
-//! such a call, the supervisor patches the call site to use a fast path, which is code in memory that the supervisor
-//! shares with the guest (the supervised program).
+//! The supervisor traces a program (the *guest*) with ptrace. Each system call that it intercepts stops the calling
+//! thread, and these stops are slow.
 //!
-//! One fast path only records a futex wake-up, which the supervisor performs at the thread's next stop. The other skips
-//! a sleep by advancing the guest's clocks. A *time slice* is the period for which a thread runs before it yields or
-//! blocks.
+//! Each message to a Go program causes four system calls that have fast paths. One wakes the runtime's monitor thread
+//! (`sysmon`), two put the monitor to sleep for 20 µs, and one wakes the thread that runs the handler. These calls
+//! cause half of a Go program's stops. The first time that the runtime makes one of them, the supervisor patches the
+//! call site to use the fast path instead. The fast path's code is in a memory region that the supervisor shares with
+//! the guest.
+//!
+//! There are two fast paths. The futex fast path only records a wake-up, which the supervisor performs at the thread's
+//! next stop. The sleep fast path advances the guest's clocks instead of sleeping.
 
 use std::io;
 
@@ -16,28 +19,30 @@ use crate::platform::clock::READS_LEFT_OFFSET;
 use crate::platform::guest::Guest;
 use crate::platform::thread::Id;
 
-// The following offsets locate values in the shared memory, after the clocks.
+// The following constants are byte offsets into the shared memory. These fields come after the data for the guest's
+// clocks.
 
-/// The number of short sleeps that the running thread may still skip by advancing its clocks.
+/// The offset of a counter: how many more short sleeps the running thread may skip.
 pub const SLEEPS_LEFT_OFFSET: usize = READS_LEFT_OFFSET + 8;
-/// The number of futex wake-ups that the running thread has recorded, and that the supervisor has not performed yet.
+/// The offset of a counter: how many recorded wake-ups the supervisor still has to perform.
 pub const WAKE_COUNT_OFFSET: usize = SLEEPS_LEFT_OFFSET + 8;
-/// The futex addresses of the recorded wake-ups.
+/// The offset of an array that holds the futex address of each recorded wake-up.
 pub const WAKE_ADDRESSES_OFFSET: usize = WAKE_COUNT_OFFSET + 8;
 
-/// The maximum number of recorded wake-ups. Any further wake-up makes a system call.
+/// The maximum number of recorded wake-ups. Once the array is full, the fast path falls back to a system call.
 pub const MAX_WAKES: usize = 8;
 
-/// The longest sleep that is skipped, in nanoseconds. It is the monitor thread's minimum interval.
+/// The longest sleep that may be skipped, in nanoseconds. It equals the monitor thread's shortest sleep.
 pub const SHORT_SLEEP_NANOS: u32 = 20_000;
 
-/// The number of sleeps that a thread may skip per time slice. The monitor thread needs two. Each skipped sleep puts
-/// the guest's clocks further ahead of virtual time.
+/// The number of sleeps that a thread may skip per *time slice*, which lasts until the thread yields or blocks. The
+/// monitor thread needs to skip two. The limit is no higher, because each skipped sleep puts the guest's clocks further
+/// ahead of virtual time.
 const MAX_SKIPPED_SLEEPS: i64 = 2;
 
 impl Guest {
-    /// Patches the call site of the thread's current system call to use a fast path, if the site is in Go's
-    /// `runtime.futex` or `runtime.usleep`.
+    /// Patches the code that made thread `id`'s current system call, so that later calls take a fast path. Only call
+    /// sites in Go's `runtime.futex` and `runtime.usleep` are patched.
     pub(in crate::platform) fn install_fast_path(&mut self, id: Id) -> io::Result<()> {
         let thread = &self.threads[&id];
         let call_site_end = thread.registers.instruction_pointer();
@@ -57,9 +62,11 @@ impl Guest {
         Ok(())
     }
 
-    /// Resets the fast paths at the start of a thread's time slice. A sleep may be skipped only if no other thread is
-    /// runnable. Sleeps are never skipped while the program waits for input in Go's network poller, because that
-    /// optimization relies on the monitor thread staying asleep.
+    /// Resets the fast paths at the start of a thread's time slice.
+    ///
+    /// The thread may skip sleeps only if it is the only runnable thread. Skipping is also disabled while the
+    /// optimization in module `poller` is active, because that optimization relies on the monitor thread staying
+    /// asleep.
     pub(in crate::platform) fn reset_fast_paths(&self, is_only_runnable: bool) {
         let may_skip = is_only_runnable && self.poller.is_none();
         let sleeps = if may_skip { MAX_SKIPPED_SLEEPS } else { 0 };
@@ -67,7 +74,7 @@ impl Guest {
         self.clock.memory.store(WAKE_COUNT_OFFSET, 0);
     }
 
-    /// Performs the wake-ups that the running thread has recorded, and clears the record.
+    /// Performs the wake-ups that the running thread has recorded, and then clears them.
     pub(in crate::platform) fn apply_recorded_wakes(&mut self, process: Id) {
         let count = (self.clock.memory.load(WAKE_COUNT_OFFSET) as usize).min(MAX_WAKES);
         if count == 0 {
@@ -75,6 +82,7 @@ impl Guest {
         }
         for index in 0..count {
             let address = self.clock.memory.load(WAKE_ADDRESSES_OFFSET + 8 * index) as u64;
+            // Wake one waiter. The bitset `u32::MAX` matches any waiter.
             self.wake_futex(process, address, u32::MAX, 1);
         }
         self.reset_fast_paths(false);

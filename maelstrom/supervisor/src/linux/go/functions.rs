@@ -1,19 +1,22 @@
-//! Lists the functions of a Go program, using the runtime's function table (`pclntab`), which survives stripping. The
-//! supervisor uses the list to choose the places at which it may pause a goroutine.
+//! Lists the functions of a Go program. The list comes from the Go runtime's function table (`pclntab`), which is
+//! present even in a stripped binary.
+//!
+//! The *supervisor* controls how the program is scheduled. It can pause a goroutine at an atomic instruction or at the
+//! start of a function, and it uses this list to choose those places.
 
 use std::ffi::CStr;
 use std::ops::Range;
 
 use crate::platform::binary::{Binary, i32_at};
 
-/// The name of the table's ELF section in ordinary programs and in position-independent programs.
+/// The possible names of the table's ELF section. Position-independent programs use the second name.
 const TABLE_SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
 
-/// The magic number at the start of the table: one value for Go 1.18 and 1.19, and one for Go 1.20 and later.
+/// The magic numbers that can start the table: -16 in Go 1.18 and 1.19, and -15 since Go 1.20.
 const MAGIC_NUMBERS: [i32; 2] = [-16, -15];
 
-/// The name prefixes of functions whose atomic instructions do not protect user data. Goroutines are not paused inside
-/// these functions.
+/// The name prefixes of *internal* functions. The atomic instructions in these functions do not protect the
+/// application's data, so goroutines are not paused at them.
 const INTERNAL_PREFIXES: [&str; 9] = [
     "internal/",
     "os.",
@@ -26,13 +29,13 @@ const INTERNAL_PREFIXES: [&str; 9] = [
     "time.",
 ];
 
-/// The package that implements `sync.Mutex` and `sync.Map` since Go 1.24. Despite its name, it does not count as
-/// internal, because its locks protect user data.
+/// The name prefix of the package that implements `sync.Mutex` and `sync.Map` since Go 1.24. The prefix starts with
+/// `internal/`, but these functions are not treated as internal, because their locks protect the application's data.
 const INTERNAL_SYNC_PREFIX: &str = "internal/sync.";
 
-/// Functions that goroutines use to synchronize, but whose atomic instructions are in internal packages. A goroutine
-/// may be paused when it calls one of them. `(*FD).Write` is included because it holds a lock around each write to a
-/// file.
+/// Functions that goroutines call to synchronize. Their atomic instructions are in internal code, where no goroutine is
+/// paused, so a goroutine may be paused at the start of these functions instead. `(*FD).Write` counts as
+/// synchronization because it holds a lock during each write to a file.
 const SYNC_FUNCTIONS: [&str; 5] = [
     "internal/poll.(*FD).Write",
     "runtime.chanrecv1",
@@ -43,6 +46,7 @@ const SYNC_FUNCTIONS: [&str; 5] = [
 
 pub struct Function {
     name: String,
+    /// The address range of the function's machine code.
     pub code: Range<u64>,
 }
 
@@ -55,7 +59,8 @@ impl Function {
             && !self.name.starts_with(INTERNAL_SYNC_PREFIX)
     }
 
-    /// Returns whether this is one of the [`SYNC_FUNCTIONS`], at whose entry a goroutine may be paused.
+    /// Returns whether this is one of the [`SYNC_FUNCTIONS`]. A goroutine may be paused at the start of such a
+    /// function.
     pub fn is_sync_function(&self) -> bool {
         SYNC_FUNCTIONS.contains(&self.name.as_str())
     }
@@ -72,12 +77,15 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
             *table.get(8 * index..)?.first_chunk()?,
         ))
     };
+    // The header consists of 8-byte fields. Field 1 is the number of functions, and field 3 is the address at which the
+    // Go code starts (or 0). Fields 4 and 8 are the offsets of the function names and of the function index.
     let (count, recorded_start) = (header_field(1)?, header_field(3)? as u64);
     let (names, index) = (
         table.get(header_field(4)?..)?,
         table.get(header_field(8)?..)?,
     );
-    // For each function, the index holds the offset of its code and the offset of its metadata.
+    // For each function, the function index holds two 4-byte words: the offset of the code and the offset of the
+    // metadata. The second word of the metadata is the offset of the function's name.
     let index_word = |offset| usize::try_from(i32_at(index, offset)?).ok();
     let function_at = |number: usize| {
         let name = names.get(index_word(index_word(8 * number + 4)? + 4)?..)?;
@@ -97,11 +105,11 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
     Some(functions)
 }
 
-/// Returns the address of the first Go function. This is needed if the table does not record that address.
+/// Returns the address at which the Go code starts. This is the fallback for a table that does not record the address.
 fn code_start(binary: &mut Binary, functions: &[Function]) -> Option<u64> {
     let (text, _) = binary.section(".text")?;
-    // If the entry point is Go's `_rt0_` function, Go code starts at `.text`. Otherwise, a C linker has put its own
-    // code first.
+    // Test whether the Go code starts at `.text`. If it does, Go's startup function (`_rt0_*`) is at the program's
+    // entry point. If not, a C linker has put other code first, so use the symbol `runtime.text` instead.
     let is_entry_point = |function: &Function| {
         function.name.starts_with("_rt0_") && text + function.code.start == binary.entry_point()
     };

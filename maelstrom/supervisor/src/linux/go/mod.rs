@@ -1,10 +1,11 @@
 //! Optimizations that reduce the number of ptrace stops in Go programs. They are not needed for correctness.
 //!
 //! When a thread blocks in a read, the monitor thread of Go's runtime (`sysmon`) wakes another thread to run the
-//! remaining goroutines. This handoff takes eight stops per message. In most programs, module `poller` avoids the
-//! blocking read, and module `monitor` keeps the monitor thread asleep, which leaves one stop per message. These two
-//! modules do not apply to some programs, such as those started by a wrapper script. For such programs, module
-//! `fast_paths` eliminates more than half of the stops on x86-64.
+//! remaining goroutines. This handoff takes eight stops per message. Module `poller` avoids the blocking read, and
+//! module `monitor` keeps the monitor thread asleep. Together they reduce the cost to one stop per message.
+//!
+//! These two modules work for most programs, but not for all. For example, they do not work if a wrapper script starts
+//! the program. In that case, module `fast_paths` still eliminates more than half of the stops on x86-64.
 //!
 //! Module `functions` is not an optimization. It finds the synchronization points at which goroutines can be preempted.
 
@@ -25,8 +26,8 @@ pub fn use_four_cores(command: &mut Command) {
 }
 
 /// Makes Go run goroutines on one thread, unless the user has set `GOMAXPROCS`. With several threads, each new
-/// goroutine wakes another thread, which triples the number of stops. The setting is safe, because Go programs work
-/// with any number of threads.
+/// goroutine wakes another thread, which triples the number of stops. Using one thread is safe, because Go programs
+/// work with any number of threads.
 pub fn use_one_core(command: &mut Command) {
     if std::env::var_os(GOMAXPROCS).is_none()
         && command.get_envs().all(|(name, _)| name != GOMAXPROCS)

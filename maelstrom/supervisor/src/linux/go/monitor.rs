@@ -1,9 +1,12 @@
 //! Keeps the monitor thread of Go's runtime (`sysmon`) asleep while the program is idle.
 //!
-//! The monitor preempts goroutines, and reassigns the work of threads that block in a system call. It runs in a loop
-//! with short sleeps. If it wakes up and finds the program idle, it waits on a futex, and the program's next system
-//! call has to wake it. To avoid this wake-up for each message, the supervisor extends the monitor's sleep (up to a
-//! limit) while all other threads wait for work. The monitor then does not reach the futex.
+//! The monitor thread preempts goroutines, and reassigns the work of threads that block in a system call. It runs in a
+//! loop with short sleeps. If it finds the program idle after a sleep, it waits on a futex. The program must then wake
+//! the monitor during its next system call, which would cost one wake-up per incoming message.
+//!
+//! The supervisor, which controls the program (the `Guest`) through ptrace, avoids that cost. While all other threads
+//! are waiting for work, the supervisor extends the monitor's current sleep, up to a limit. The monitor thus does not
+//! notice that the program is idle, and does not wait on the futex.
 
 use std::time::Duration;
 
@@ -14,8 +17,8 @@ use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Thread};
 
-/// The maximum extension of a sleep. The monitor also starts a garbage collection every two minutes, and the extension
-/// delays that collection by at most this much. Each time that an extended sleep expires, it costs three ptrace stops.
+/// The maximum extension of a sleep. A higher value would further delay the garbage collection that the monitor starts
+/// every two minutes. A lower value would wake the monitor more often, and each wake-up costs three ptrace stops.
 const MAX_EXTENSION: Duration = Duration::from_secs(1);
 
 /// The ID of the monitor thread, once it has been identified.
@@ -23,8 +26,11 @@ const MAX_EXTENSION: Duration = Duration::from_secs(1);
 pub struct Monitor(Option<Id>);
 
 impl Guest {
-    /// Records a `nanosleep`. The first thread that sleeps for exactly 20 µs, the monitor's minimum interval, is taken
-    /// to be the monitor. This applies only while the program waits for input in Go's network poller (`self.poller`).
+    /// Identifies the monitor thread by its sleeps. The monitor is assumed to be the first thread that sleeps for
+    /// exactly 20 µs, which is the monitor's shortest sleep.
+    ///
+    /// Does nothing if `self.poller` is `None`. That field is set only for a Go program that waits for its input in
+    /// Go's network poller.
     pub(in crate::platform) fn record_sleep(&mut self, id: Id, length: Duration) {
         if let Some(poller) = &mut self.poller
             && length == Duration::from_nanos(SHORT_SLEEP_NANOS.into())
@@ -33,7 +39,8 @@ impl Guest {
         }
     }
 
-    /// Returns the deadline of a blocked thread, including any extension of the monitor's sleep.
+    /// Returns the time at which a blocked thread's wait times out, or `None` if it has no timeout. For the monitor
+    /// thread, the result includes any extension of its sleep.
     pub(in crate::platform) fn wait_deadline(&self, id: Id, thread: &Thread) -> Option<Deadline> {
         let deadline = thread.current_wait()?.deadline?;
         let monitor = self.poller.as_ref().and_then(|poller| poller.monitor.0);
@@ -49,8 +56,8 @@ impl Guest {
     }
 }
 
-/// Returns whether a thread's last system call was `epoll_pwait` or a futex wait. The runtime uses these calls to wait
-/// for work.
+/// Returns whether a thread is waiting for work, judging by its last system call. Go's runtime waits for work with
+/// either `epoll_pwait` or a futex wait.
 fn is_parked(thread: &Thread) -> bool {
     let operation = thread.registers.arguments()[1] as i32;
     match thread.registers.call() {

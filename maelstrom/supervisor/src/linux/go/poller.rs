@@ -1,10 +1,13 @@
-//! Lets a Go program wait for its standard input in the runtime's network poller.
+//! An optimization for Go programs: the program waits for standard input in the Go runtime's network poller, instead of
+//! in a blocking read.
 //!
-//! Go's `os` package uses the poller if the descriptor is non-blocking when the program starts. Reads then never block,
-//! so they need no ptrace stop, and the same thread can read a message and handle it.
+//! The supervisor, which traces the program, makes standard input non-blocking at startup. Go's `os` package sees this
+//! flag and registers the descriptor with the poller. Reads then never block, so the supervisor does not need to
+//! intercept them with ptrace. As a further benefit, the same thread can read a message and then handle it.
 //!
-//! `os.Stdin` hides the non-blocking flag from the program. The flag would be visible to child processes and to code
-//! that uses the descriptor directly, so the supervisor restores blocking mode before either can observe it.
+//! A program that uses only `os.Stdin` cannot tell that the descriptor is non-blocking. A child process could tell, and
+//! so could code that uses the descriptor directly. The supervisor therefore restores blocking mode before either of
+//! them sees the flag.
 
 use std::io;
 use std::time::Duration;
@@ -20,16 +23,17 @@ use crate::platform::kernel::tracee::Tracee;
 use crate::platform::system_error;
 use crate::platform::thread::{Abort, Id};
 
-/// The state of this optimization. It applies while the guest (the supervised program) is a single Go process that
-/// reads its input only through `os.Stdin`.
+/// The state of this optimization for one *guest* (a supervised program). The optimization stays active as long as the
+/// guest is a single Go process and reads its input only through `os.Stdin`.
 pub struct Poller {
     /// The function that creates `os.Stdin`.
     open_function: Function,
-    /// The function through which `os.Stdin` reads.
+    /// The function that `os.Stdin` calls to read from its descriptor.
     read_function: Function,
     stage: Stage,
-    /// The runtime's epoll descriptor, once `os.Stdin` has been registered with it.
+    /// The Go runtime's epoll descriptor, or `None` until `os.Stdin` has been registered with the poller.
     epoll: Option<u64>,
+    /// The state of a related optimization, which keeps the runtime's monitor thread (`sysmon`) asleep.
     pub(super) monitor: Monitor,
 }
 
@@ -39,12 +43,13 @@ enum Stage {
     Starting,
     /// `os.Stdin` exists, but the program has not read from it yet.
     Opened,
-    /// The program has read its input through `os.Stdin`.
+    /// The program has started to read through `os.Stdin`.
     Reading,
 }
 
 impl Poller {
-    /// Returns the initial state for a newly started program, or `None` if the optimization does not apply to it.
+    /// Returns the initial state for a newly started program, or `None` if the optimization does not apply to that
+    /// program.
     pub fn new(tracee: Tracee) -> Option<Poller> {
         let [open_function, read_function] =
             Function::find(tracee, ["os.init", "internal/poll.(*FD).Read"])?;
@@ -57,16 +62,17 @@ impl Poller {
         })
     }
 
-    /// Returns whether every system call must be traced for now, so that the supervisor can check whether the first
-    /// read goes through `os.Stdin`.
+    /// Returns whether the supervisor must currently trace every system call. It must do so between the creation of
+    /// `os.Stdin` and the first read, to check that this read goes through `os.Stdin`.
     pub fn must_trace_all_calls(&self) -> bool {
         matches!(self.stage, Stage::Opened)
     }
 }
 
 impl Guest {
-    /// Inspects the system call that a thread is entering, and restores blocking mode on standard input if necessary.
-    /// Returns whether blocking mode was restored, in which case the thread must be resumed with `Resume::Restart`.
+    /// Inspects the system call that thread `id` is entering. Makes standard input blocking again if the call could
+    /// reveal the non-blocking flag, or if the thread is in a busy loop. Returns `true` in these cases, and the caller
+    /// must then resume the thread with `Resume::Restart`.
     pub(in crate::platform) fn restore_blocking_stdin_if_needed(
         &mut self,
         id: Id,
@@ -77,6 +83,7 @@ impl Guest {
         };
         let thread = &self.threads[&id];
         let (tracee, is_busy) = (thread.tracee, thread.is_in_busy_loop());
+        // In the comparisons below, 0 is the descriptor of standard input.
         let [first, second, third, ..] = registers.arguments();
         let accesses_flags = matches!(second as i32, libc::F_GETFL | libc::F_SETFL);
         let could_see_flag = match (call, poller.stage) {
@@ -107,8 +114,8 @@ impl Guest {
             (Sysno::execve | Sysno::execveat, _) => true,
             _ => false,
         };
-        // Also stop using the poller in a busy loop. A runtime that is never idle checks its poller only
-        // every 10 ms, which would delay input.
+        // Also stop using the poller if the thread is in a busy loop. The runtime is then never idle, so it checks the
+        // poller only every 10 ms, which would delay input.
         let must_leave_poller = could_see_flag || is_busy;
         if must_leave_poller {
             self.thread(id).registers = registers;
@@ -117,10 +124,11 @@ impl Guest {
         Ok(must_leave_poller)
     }
 
-    /// Returns the effective timeout for an `epoll_pwait` on the descriptor `epoll`.
+    /// Returns the timeout to use when the guest calls `epoll_pwait` on the descriptor `epoll`.
     ///
-    /// The runtime rounds the time until its next timer down to whole milliseconds. It therefore wakes too early, and
-    /// has to wait for one more millisecond. Adding that millisecond here merges the two waits into one.
+    /// The Go runtime computes the timeout from its next timer, and rounds down to whole milliseconds. It therefore
+    /// wakes too early, and has to wait for one more millisecond. Adding that millisecond here merges the two waits
+    /// into one.
     pub(in crate::platform) fn poller_timeout(&self, epoll: u64, timeout: Duration) -> Duration {
         const ROUNDING: Duration = Duration::from_millis(1);
         let is_runtime_poller = self
@@ -134,7 +142,8 @@ impl Guest {
         }
     }
 
-    /// Makes standard input blocking again, and traces reads from it. `os.Stdin` works either way.
+    /// Ends the optimization: makes standard input blocking again, and starts to trace reads from it. `os.Stdin` also
+    /// works with a blocking descriptor.
     fn leave_poller(&mut self, id: Id) -> Result<(), Abort> {
         let poller = self.poller.take();
         self.set_stdin_blocking(id, true)?;
@@ -145,8 +154,8 @@ impl Guest {
             let error = io::Error::from_raw_os_error(-result as i32);
             return Err(system_error("add a seccomp filter")(error).into());
         }
-        // If the program has not read yet, remove standard input from the epoll set, because the program may want to
-        // register the descriptor itself. After the first read, keep the registration, because a goroutine may be
+        // Before the first read, remove standard input from the epoll set, because the program may want to add the
+        // descriptor on its own. After the first read, leave the descriptor in the set, because a goroutine may be
         // waiting for input.
         if let Some(Poller {
             stage: Stage::Opened,
@@ -160,7 +169,7 @@ impl Guest {
         Ok(())
     }
 
-    /// Sets the blocking mode of standard input, unless the program has closed or replaced it.
+    /// Makes standard input blocking or non-blocking. Does nothing if the program has closed or replaced descriptor 0.
     fn set_stdin_blocking(&mut self, id: Id, is_blocking: bool) -> Result<(), Abort> {
         match self.descriptor(id, 0) {
             Ok(file) if self.streams.is_stdin(&file) => Ok(file.set_blocking(is_blocking)?),

@@ -9,15 +9,16 @@ use elf::endian::NativeEndian;
 use crate::platform::arch::Registers;
 use crate::platform::kernel::tracee::Tracee;
 
-/// The number of stack frames to search. The deepest relevant caller is eight frames up the stack.
+/// The number of stack frames to search. The functions that the supervisor looks for are at most eight frames above the
+/// system call.
 const MAX_FRAMES: usize = 12;
 
 /// The address range of a function's code.
 pub struct Function(Range<u64>);
 
 impl Function {
-    /// Looks up functions by name in the tracee's executable. Returns `None` unless the executable is a Go program that
-    /// has a symbol table and is not position-independent.
+    /// Looks up functions by name in the tracee's executable. The executable must be a Go program with a symbol table
+    /// and a fixed load address. Returns `None` for any other executable, or if a function is missing.
     pub fn find<const N: usize>(tracee: Tracee, names: [&str; N]) -> Option<[Function; N]> {
         let file = File::open(format!("/proc/{}/exe", tracee.0)).ok()?;
         let mut program = ElfStream::<NativeEndian, _>::open_stream(file).ok()?;

@@ -1,5 +1,6 @@
-//! Pins a supervisor's thread to one core. The programs that it starts inherit this affinity. Switching between the
-//! supervisor and a program is faster on one core, because it needs no inter-processor interrupt.
+//! Pins a supervisor to one core. A *supervisor* is a thread that starts and traces the programs under test, and those
+//! programs inherit its CPU affinity. Switching between the supervisor and a program is faster if both are on the same
+//! core, because the switch then needs no inter-processor interrupt.
 
 use std::io;
 use std::sync::{Mutex, PoisonError};
@@ -11,7 +12,7 @@ const MAX_CORES: usize = libc::CPU_SETSIZE as usize;
 /// A set of cores, in the layout of `cpu_set_t`.
 type CpuSet = [u64; MAX_CORES / 64];
 
-/// The number of supervisors in this process that are pinned to each core.
+/// For each core, the number of this process's supervisors that are pinned to it.
 static SUPERVISORS_PER_CORE: Mutex<[u32; MAX_CORES]> = Mutex::new([0; MAX_CORES]);
 
 /// A guard that pins the calling thread to one core. Dropping the guard restores the previous affinity.
@@ -21,9 +22,10 @@ pub struct PinGuard {
 }
 
 impl PinGuard {
+    /// Pins the calling thread to the core with the fewest supervisors, among the cores that the thread may use.
     pub fn to_least_used_core() -> io::Result<PinGuard> {
         let mut previous_affinity = CpuSet::default();
-        // SAFETY: the kernel writes at most the given size.
+        // SAFETY: the pointer refers to a whole `CpuSet`, and the kernel writes at most `size_of::<CpuSet>()` bytes.
         check_errno(unsafe {
             libc::sched_getaffinity(
                 0,
@@ -31,13 +33,14 @@ impl PinGuard {
                 previous_affinity.as_mut_ptr().cast(),
             )
         })?;
-        // SAFETY: the function has no preconditions.
+        // SAFETY: `sched_getcpu` has no preconditions.
         let current_core = unsafe { libc::sched_getcpu() } as usize;
 
         let mut supervisor_counts = SUPERVISORS_PER_CORE
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        // Prefer the current core in a tie, because the kernel already spreads separate processes across cores.
+        // In a tie, prefer the current core, because the kernel has already spread separate processes across the cores.
+        // The counts cover only this process, so without this rule all processes would pick the same core.
         let core = (0..MAX_CORES)
             .filter(|core| previous_affinity[core / 64] >> (core % 64) & 1 == 1)
             .min_by_key(|core| (supervisor_counts[*core], *core != current_core))
@@ -58,13 +61,13 @@ impl Drop for PinGuard {
         SUPERVISORS_PER_CORE
             .lock()
             .unwrap_or_else(PoisonError::into_inner)[self.core] -= 1;
-        // Ignore errors, because a thread that stays pinned is only slower.
+        // Ignore an error. The thread then stays pinned, which can only make it slower.
         let _ = set_affinity(&self.previous_affinity);
     }
 }
 
 fn set_affinity(cores: &CpuSet) -> io::Result<()> {
-    // SAFETY: the kernel reads at most the given size.
+    // SAFETY: the pointer refers to a whole `CpuSet`, and the kernel reads at most `size_of::<CpuSet>()` bytes.
     check_errno(unsafe { libc::sched_setaffinity(0, size_of::<CpuSet>(), cores.as_ptr().cast()) })
         .map(drop)
 }

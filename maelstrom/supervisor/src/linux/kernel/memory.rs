@@ -8,11 +8,15 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use rustix::fs::{MemfdFlags, SealFlags};
 
-/// The size in bytes: a page of code, a page of clocks, and room for a seccomp filter or for paths.
+/// The size of the shared memory, in bytes. The first page holds code, and the second holds the values of the guest's
+/// clocks. In the remaining pages, the supervisor stores arguments for the guest's system calls, such as a seccomp
+/// filter or a file path.
 pub const SIZE: usize = 32 * 1024;
 
+/// An in-memory file that is also mapped into the supervisor's address space. All offsets are in bytes.
 pub struct SharedMemory {
     file: File,
+    /// The mapping of `file`, as 64-bit words.
     words: *const [AtomicI64; SIZE / 8],
 }
 
@@ -57,8 +61,8 @@ impl SharedMemory {
     }
 
     fn word(&self, offset: usize) -> &AtomicI64 {
-        // SAFETY: the mapping is aligned, lives as long as `self`, and is sealed against shrinking.
-        // Atomics allow other processes to write to it.
+        // SAFETY: the mapping is aligned and lives as long as `self`, and its file is sealed against shrinking. The
+        // words are atomics, so other processes may write to them while this reference exists.
         let words = unsafe { &*self.words };
         &words[offset / 8]
     }

@@ -1,5 +1,5 @@
-//! Safe wrappers for kernel interfaces that rustix lacks, or that need rustix features which this workspace does not
-//! enable.
+//! Safe wrappers for kernel interfaces that this crate cannot get from rustix. Either rustix lacks the interface, or
+//! the interface requires a rustix feature that this workspace does not enable.
 
 pub mod cpu;
 pub mod memory;
@@ -10,7 +10,7 @@ pub mod tracee;
 
 use std::io;
 
-/// Converts the result of a C function: -1 becomes the error in `errno`.
+/// Converts the return value of a C function into a `Result`. If the value is -1, returns the error that `errno` holds.
 fn check_errno<T: From<i8> + PartialEq>(result: T) -> io::Result<T> {
     if result == T::from(-1) {
         Err(io::Error::last_os_error())

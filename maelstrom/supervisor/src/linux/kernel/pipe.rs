@@ -1,9 +1,9 @@
-//! Shrinks the pipes of a guest (a supervised program) to two pages, the only capacity that Linux guarantees to every
-//! user.
+//! Shrinks the pipes of a guest (a supervised program) to two pages, so that their capacity is the same in every run.
 //!
-//! A new pipe normally holds 16 pages. It holds only two if an unprivileged user already has about 1,000 pipes open
-//! (`fs.pipe-user-pages-soft`). Running many simulations in parallel reaches that limit, but replaying one of them does
-//! not. Without a fixed capacity, the replay could therefore behave differently.
+//! A new pipe normally holds 16 pages. But once an unprivileged user has about 1,000 pipes open, Linux gives each new
+//! pipe only two pages (see `fs.pipe-user-pages-soft`). Many simulations that run in parallel can reach that limit,
+//! while a replay of just one simulation does not. Without a fixed capacity, the replay could therefore behave
+//! differently.
 
 use std::os::fd::{AsRawFd, BorrowedFd};
 
@@ -12,8 +12,8 @@ pub fn capacity() -> usize {
     2 * rustix::param::page_size()
 }
 
-/// Reduces an empty pipe to [`capacity`].
+/// Reduces the size of an empty pipe to [`capacity`].
 pub fn shrink(pipe: BorrowedFd<'_>) {
-    // SAFETY: the command takes an integer, not a pointer. It fails only if the pipe is already smaller.
+    // SAFETY: `F_SETPIPE_SZ` takes an integer, not a pointer. The call fails only if the pipe is already smaller.
     unsafe { libc::fcntl(pipe.as_raw_fd(), libc::F_SETPIPE_SZ, capacity()) };
 }

@@ -1,4 +1,5 @@
-//! Operations on sockets that the supervisor has duplicated from a supervised program.
+//! Operations on a supervised program's sockets. The supervisor accesses each socket through a duplicate of the
+//! program's file descriptor.
 
 use std::io;
 use std::os::fd::{AsRawFd, BorrowedFd};
@@ -22,10 +23,11 @@ pub fn option(socket: BorrowedFd<'_>, name: i32) -> io::Result<i32> {
     Ok(value)
 }
 
-/// Sends as many bytes as fit without blocking, even if the socket is in blocking mode.
+/// Sends as many bytes as the socket's buffer can take, and returns the number of bytes sent. Never blocks, even if the
+/// socket is in blocking mode.
 pub fn send(socket: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
     let flags = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL;
-    // SAFETY: the kernel reads only the slice.
+    // SAFETY: the kernel reads at most `bytes.len()` bytes from `bytes`, and writes nothing to it.
     check_errno(unsafe {
         libc::send(
             socket.as_raw_fd(),

@@ -11,15 +11,18 @@ use super::check_errno;
 use crate::Error;
 use crate::platform::denied_error;
 
-/// The child process can report a failure only as an `errno`. To identify the setup step that failed, it adds the step
-/// number times this factor.
+/// The child process can report a failure only as a single error number. To identify which setup step failed, the child
+/// reports `step * STEP_FACTOR + errno`.
 const STEP_FACTOR: i32 = 10_000;
 
-/// Write-locked while a forked child holds copies of this process's descriptors.
+/// Locked for writing from `fork` until `execve`. During that time, the child holds copies of this process's file
+/// descriptors.
 static FORK_LOCK: RwLock<()> = RwLock::new(());
 
-/// The original limit on open files, which is restored in each traced process. Initializing this value also raises the
-/// supervisor's own limit, because simulating large clusters on many cores needs more than the usual 1,024 files.
+/// The supervisor's original limit on open files. Each traced process starts with this limit.
+///
+/// Initializing this value also raises the supervisor's own limit, because simulating large clusters on many cores
+/// needs more than the usual 1,024 files.
 static FILE_LIMIT: LazyLock<Rlimit> = LazyLock::new(|| {
     let original = getrlimit(Resource::Nofile);
     let current = original.maximum;
@@ -43,16 +46,17 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
     };
     let prepare_child = move || {
         rustix::process::setsid()?;
-        // Kill the child if the supervisor dies before setting PTRACE_O_EXITKILL.
+        // Have the kernel kill the child if the supervisor dies. `PTRACE_O_EXITKILL` does the same, but is set only
+        // later.
         rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
         if getppid() != Some(parent) {
             return Err(io::Error::from_raw_os_error(libc::ESRCH));
         }
         setrlimit(Resource::Nofile, file_limit)?;
-        // SAFETY: the call takes no pointer.
+        // SAFETY: `personality` takes no pointer.
         check_errno(unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) })
             .map_err(tag_with_step(1))?;
-        // SAFETY: this request ignores its other arguments.
+        // SAFETY: `PTRACE_TRACEME` ignores the other arguments.
         check_errno(unsafe { libc::ptrace(libc::PTRACE_TRACEME, 0, 0usize, 0usize) })
             .map_err(tag_with_step(2))?;
         Ok(())
@@ -72,8 +76,8 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
     })
 }
 
-/// Waits until no child process is between `fork` and `execve`. Afterward, no child holds a copy of any descriptor that
-/// was closed before this call.
+/// Waits until no child process is between `fork` and `execve`. If a descriptor was closed before this call, no child
+/// holds a copy of it afterward.
 pub fn await_forks() {
     drop(FORK_LOCK.read());
 }

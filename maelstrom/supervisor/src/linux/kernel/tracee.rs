@@ -1,4 +1,5 @@
-//! Controls one traced thread: its execution, registers, memory and signals.
+//! Uses `ptrace` to control one thread: its execution, registers, memory and signals. The process that does the tracing
+//! is called the *supervisor*.
 
 use std::io;
 use std::os::unix::process::ExitStatusExt;
@@ -7,12 +8,14 @@ use std::process::ExitStatus;
 use super::check_errno;
 use crate::platform::arch::Registers;
 
-/// A `siginfo_t` as 32-bit fields.
+/// A `siginfo_t`, viewed as an array of 32-bit fields.
 pub type SignalInfo = [i32; 32];
+/// The index of `si_code` in a `SignalInfo`.
 pub const SIGNAL_CODE_INDEX: usize = 2;
+/// The index of the sender's process ID (`si_pid`) in a `SignalInfo`.
 pub const SIGNAL_SENDER_INDEX: usize = 4;
 
-/// These constants are defined here because the `libc` crate lacks them for musl.
+// The `libc` crate lacks these two constants for musl.
 const PTRACE_GET_SYSCALL_INFO: u32 = 0x420e;
 const PTRACE_SYSCALL_INFO_ENTRY: u8 = 1;
 
@@ -21,10 +24,10 @@ const PTRACE_SYSCALL_INFO_ENTRY: u8 = 1;
 pub enum Stop {
     /// The thread is entering a system call that the seccomp filter hands to the supervisor.
     Seccomp,
-    /// The thread enters or leaves a system call, after [`Tracee::resume_to_call`].
+    /// The thread is entering or leaving a system call. This stop occurs only after [`Tracee::resume_to_call`].
     Call,
     Signal(i32),
-    /// The thread has created a thread or a process.
+    /// The thread has created another thread or a process.
     Clone,
     Exec,
     /// The thread is about to exit.
@@ -33,7 +36,7 @@ pub enum Stop {
     Ended(ExitStatus),
 }
 
-/// A traced thread, identified by its real ID.
+/// A traced thread, identified by the kernel's thread ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tracee(pub i32);
 
@@ -44,7 +47,8 @@ impl Tracee {
     ///
     /// If the request treats `data` as a pointer, the pointer must be valid for all of the request's reads and writes.
     unsafe fn request(self, request: u32, data: usize) -> io::Result<()> {
-        // SAFETY: the caller guarantees that `data` is valid, and these requests ignore the address argument.
+        // SAFETY: the caller guarantees that `data` is valid. The address argument is 0, and every request that is made
+        // through this function ignores it.
         check_errno(unsafe { libc::ptrace(request as _, self.0, 0usize, data) }).map(drop)
     }
 
@@ -62,7 +66,7 @@ impl Tracee {
         unsafe { self.request(libc::PTRACE_SETOPTIONS as _, options as usize) }
     }
 
-    /// Resumes the thread, delivering `signal` unless it is 0.
+    /// Resumes the thread and delivers `signal` to it. Pass 0 to deliver no signal.
     pub fn resume(self, signal: i32) -> io::Result<()> {
         // SAFETY: `data` is an integer, not a pointer.
         unsafe { self.request(libc::PTRACE_CONT as _, signal as usize) }
@@ -74,7 +78,8 @@ impl Tracee {
         unsafe { self.request(libc::PTRACE_SYSCALL as _, signal as usize) }
     }
 
-    /// Reads or writes the register set `set`.
+    /// Transfers a register set to or from `value`. `request` selects the direction, and `set` is the ID of the
+    /// register set, such as `NT_PRSTATUS`.
     ///
     /// # Safety
     ///
@@ -84,7 +89,7 @@ impl Tracee {
             iov_base: std::ptr::from_mut(value).cast(),
             iov_len: size_of::<T>(),
         };
-        // SAFETY: the kernel accesses only `iovec`, and the bytes that it describes.
+        // SAFETY: the kernel accesses only `iovec` and the bytes of `value`.
         check_errno(unsafe { libc::ptrace(request as _, self.0, set as usize, &raw mut iovec) })
             .map(drop)
     }
@@ -99,26 +104,27 @@ impl Tracee {
 
     pub fn set_registers(self, mut registers: Registers) -> io::Result<()> {
         let request = libc::PTRACE_SETREGSET as _;
-        // SAFETY: the request only reads.
+        // SAFETY: the request only reads from its buffer.
         unsafe { self.access_registers(request, libc::NT_PRSTATUS, &mut registers.general) }?;
         if let Some((set, mut value)) = registers.extra_register_set() {
-            // SAFETY: the request only reads.
+            // SAFETY: the request only reads from its buffer.
             unsafe { self.access_registers(request, set, &mut value) }?;
         }
         Ok(())
     }
 
-    /// Returns whether a [`Stop::Call`] is at the entry of a system call rather than at its exit.
+    /// At a [`Stop::Call`], returns `true` if the thread is entering the system call, and `false` if it is leaving.
     pub fn is_entering_call(self) -> io::Result<bool> {
         let mut kind = 0u8;
-        // SAFETY: the request writes at most the given size, here only the first field of its result.
+        // SAFETY: the size argument is 1, so the kernel writes only one byte, to `kind`. That byte is the first field
+        // of the result.
         check_errno(unsafe {
             libc::ptrace(PTRACE_GET_SYSCALL_INFO as _, self.0, 1usize, &raw mut kind)
         })?;
         Ok(kind == PTRACE_SYSCALL_INFO_ENTRY)
     }
 
-    /// Returns the new thread after [`Stop::Clone`].
+    /// At a [`Stop::Clone`], returns the thread that was just created.
     pub fn new_child(self) -> io::Result<Tracee> {
         let mut id = 0u64;
         // SAFETY: the request writes one 64-bit word.
@@ -201,10 +207,11 @@ impl Tracee {
         }))
     }
 
-    /// Resumes an exiting or killed thread until it has terminated, and returns its exit status.
+    /// Lets an exiting or killed thread run to its end, and returns its exit status.
     pub fn reap(self) -> io::Result<ExitStatus> {
         loop {
-            // This fails if the thread is not stopped, in which case it is already exiting.
+            // Ignore the result: the call fails if the thread is not stopped. In that case, the thread is already
+            // exiting.
             let _ = self.resume(0);
             if let Stop::Ended(status) = self.wait()? {
                 return Ok(status);
@@ -230,7 +237,7 @@ impl Tracee {
         require_full_transfer(count, bytes.len())
     }
 
-    /// Overwrites the thread's code, even though that memory is read-only.
+    /// Overwrites the thread's machine code. Unlike `write`, this works on read-only memory.
     pub fn patch(self, address: u64, code: &[u8]) -> io::Result<()> {
         for (chunk, address) in code.chunks(8).zip((address..).step_by(8)) {
             let mut word = [0; 8];
@@ -259,7 +266,7 @@ impl Tracee {
         Ok(words.map(u64::from_ne_bytes))
     }
 
-    /// Writes 64-bit words. Does nothing if the address is null, which is how a program omits an optional output
+    /// Writes 64-bit words. Does nothing if `address` is null, because a program passes null to omit an optional output
     /// argument.
     pub fn write_words<const N: usize>(self, address: u64, words: [u64; N]) -> io::Result<()> {
         if address == 0 {

@@ -1,9 +1,13 @@
-//! Sets breakpoints at the lock operations of a supervised program, so that the supervisor can pause a thread there to
-//! expose races. Breakpoints are needed because an uncontended lock makes no system call.
+//! Sets breakpoints at the lock operations of a supervised program (a *guest*), so that the supervisor can pause a
+//! thread there to expose races. Without breakpoints, the supervisor would miss uncontended lock operations, because
+//! they make no system calls.
 //!
-//! To let a thread continue past a breakpoint, the supervisor restores the original instruction. The breakpoint is
-//! rearmed only when a thread that may be paused reaches another breakpoint or is scheduled again. As a result, no
-//! instruction is single-stepped, and code that cannot be paused runs at full speed.
+//! In each time slice, a thread gets a limited number of *pause opportunities*: points at which the supervisor
+//! considers pausing it. The thread is *pausable* while it has opportunities left.
+//!
+//! To let a thread continue past a breakpoint, the supervisor disarms the breakpoint by restoring the original
+//! instruction. It rearms the breakpoint later, when a pausable thread is scheduled or reaches another breakpoint. As a
+//! result, the supervisor never has to single-step, and a thread that is not pausable runs at full speed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -15,13 +19,13 @@ use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Id, Outcome, Resume};
 
-/// The breakpoints in the memory of one process. A child process starts with a copy.
+/// The breakpoints in the memory of one process. A child process inherits a copy of its parent's breakpoints.
 #[derive(Clone, Default)]
 pub struct Breakpoints {
     /// Whether the process's code has been searched for lock operations (`SyncPoint`s).
     has_searched: bool,
     by_address: BTreeMap<u64, Breakpoint>,
-    /// The addresses at which the original instruction is in place.
+    /// The addresses of the disarmed breakpoints, which currently hold their original instructions.
     disarmed_addresses: BTreeSet<u64>,
 }
 
@@ -48,8 +52,8 @@ impl Breakpoints {
         }
     }
 
-    /// Writes the trap instruction for each disarmed breakpoint. A breakpoint is skipped if the original instruction is
-    /// no longer there, as happens when its library is unloaded.
+    /// Writes the trap instruction at each disarmed breakpoint. Skips a breakpoint if its address no longer holds the
+    /// original instruction, for example because a library was unloaded.
     fn arm(&mut self, tracee: Tracee) {
         for address in std::mem::take(&mut self.disarmed_addresses) {
             if code_at(tracee, address) == Some(self.by_address[&address].original_code) {
@@ -66,7 +70,7 @@ fn code_at(tracee: Tracee, address: u64) -> Option<[u8; TRAP.len()]> {
 }
 
 impl Guest {
-    /// Arms the breakpoints before running a thread that may be paused.
+    /// Arms the breakpoints in the process of thread `id`. Call this before running a pausable thread.
     pub(in crate::platform) fn arm_breakpoints(&mut self, id: Id) {
         if !self.has_other_threads(id) {
             return;
@@ -81,7 +85,8 @@ impl Guest {
         self.breakpoints(id).arm(tracee);
     }
 
-    /// Handles a `SIGTRAP`. Returns `None` if it does not come from a breakpoint.
+    /// Handles a `SIGTRAP` in thread `id`, and returns whether the thread pauses or continues. Returns `None` if the
+    /// signal does not come from one of these breakpoints.
     pub(in crate::platform) fn handle_breakpoint(
         &mut self,
         id: Id,
@@ -117,7 +122,8 @@ impl Guest {
         Ok(Some(Outcome::Continue(resume)))
     }
 
-    /// Lets a thread that has trapped at `address` execute the original instruction.
+    /// Disarms the breakpoint at `address`, where thread `id` has stopped. The thread will execute the original
+    /// instruction when it resumes.
     pub(in crate::platform) fn pass_breakpoint(&mut self, id: Id, address: u64) -> io::Result<()> {
         let tracee = self.thread(id).tracee;
         let breakpoints = self.breakpoints(id);
@@ -126,8 +132,9 @@ impl Guest {
         tracee.set_registers(tracee.registers()?.with_jump_to(address))
     }
 
-    /// Returns whether a thread's process has other threads. A single-threaded process needs no breakpoints. Setting
-    /// them could even be harmful: if the process is a `vfork` child, they would also appear in its parent's memory.
+    /// Returns whether the process of thread `id` has other threads. A single-threaded process needs no breakpoints,
+    /// and setting them could even do harm. If the process is a `vfork` child, it shares its parent's memory, so the
+    /// breakpoints would also affect the parent.
     fn has_other_threads(&self, id: Id) -> bool {
         let process = self.threads[&id].process;
         (self.threads.iter()).any(|(other, thread)| *other != id && thread.process == process)

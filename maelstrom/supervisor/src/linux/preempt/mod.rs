@@ -1,14 +1,14 @@
 //! Pauses the threads of a guest (a supervised program) in the middle of their work, so that other threads can overtake
 //! them.
 //!
-//! Computation takes no virtual time, so a message handler normally finishes before the next input arrives. A pause
-//! keeps a thread stopped while time passes, as a heavily loaded operating system would. Every resulting schedule is
-//! also possible on Linux.
+//! The guest runs in virtual time, in which computation takes no time. A message handler thus normally finishes
+//! before the next input arrives. A pause keeps a thread stopped while time passes, as a heavily loaded operating
+//! system would. Every resulting schedule is also possible on Linux.
 //!
-//! A thread may be paused before and after a write to a standard stream, at any system call that lets another thread
-//! run, and at lock operations. Each visit to such a place is a *pause opportunity*. Module `points` finds the lock
-//! operations, and module `breakpoints` traps them. Goroutines need no special handling: while one thread is paused, Go
-//! runs the other goroutines on its remaining threads.
+//! A thread may be paused at three kinds of places: around a write to a standard stream, at a system call that lets
+//! another thread run, and at a lock operation. Each visit to such a place is a *pause opportunity*. Module `points`
+//! finds the lock operations, and module `breakpoints` sets breakpoints on them. Goroutines need no special handling:
+//! while one thread is paused, Go runs the other goroutines on its remaining threads.
 
 pub mod breakpoints;
 pub mod points;
@@ -23,44 +23,47 @@ use rand::{RngExt, SeedableRng};
 use super::guest::Guest;
 use super::thread::{Id, Outcome, Resume};
 
-/// Upper bounds for the length of a pause. Each pause picks one bound at random, and then a length below that bound.
-/// The short bounds reorder threads at little cost. The long bound exceeds both the gap between requests at low rates
-/// and the 5 ms after which Python forces a thread to release the GIL. Longer pauses would come close to typical
-/// application timeouts.
+/// Upper bounds for the length of a pause. For each pause, one bound is chosen at random, and the length is sampled
+/// below that bound. The two short bounds reorder threads at little cost.
+///
+/// The long bound exceeds the gap between requests, even at low request rates. It also exceeds 5 ms, after which Python
+/// forces a thread to release its global interpreter lock. Longer pauses would come close to typical application
+/// timeouts.
 const DURATION_BOUNDS: [Duration; 3] = [
     Duration::from_micros(200),
     Duration::from_millis(2),
     Duration::from_millis(20),
 ];
 
-/// A thread is paused at a given code location with probability 1/N. N is sampled from these values for each location
-/// and virtual second. If the probability were the same everywhere, pauses early in a handler would use up the limited
-/// pause time (see [`DEBT_FACTOR`]), and later locations would rarely be tested.
+/// A thread is paused at a given code location with probability 1/N. N is sampled from these values for each location,
+/// and is resampled every virtual second. If the probability were the same everywhere, pauses early in a handler would
+/// use up the limited pause time (see [`DEBT_FACTOR`]), and later locations would rarely be tested.
 const PAUSE_ODDS: [u32; 3] = [2, 8, 32];
 
-/// Pauses are rate-limited by a *debt*, a duration that decreases as virtual time passes. Each pause adds this multiple
-/// of its length to the debt, so pauses take about a quarter of the time at most. Even if every paused thread holds a
-/// lock, the guest can therefore run for the other three quarters, and no backlog of requests builds up.
+/// Pauses are rate-limited by a *debt*, a duration that decreases as virtual time passes. Each pause adds its length
+/// times this factor to the debt, so pauses take at most about a quarter of the time. Even if every pause blocks the
+/// whole guest, the guest can run for the other three quarters, so no backlog of requests builds up.
 const DEBT_FACTOR: u32 = 4;
 
 /// No pause begins while the debt exceeds this limit. A nonzero limit lets several threads be paused at once. With the
 /// constants above, consecutive pauses add up to less than 30 ms.
 const MAX_DEBT: Duration = Duration::from_millis(20);
 
-/// The maximum number of pause opportunities per time slice, which lasts from scheduling a thread until it yields or
-/// blocks. Each opportunity costs a ptrace stop, so without a limit, a loop around a lock would be a thousand times
-/// slower. A typical message handler has about twenty opportunities.
+/// The maximum number of pause opportunities per *time slice*, the period for which a thread runs before it yields or
+/// blocks. Each opportunity costs a ptrace stop, so without a limit, a loop that takes a lock in every iteration would
+/// be a thousand times slower. A typical message handler has about twenty opportunities.
 const MAX_OPPORTUNITIES_PER_SLICE: u32 = 64;
 
 /// The state of a guest whose threads may be paused.
 pub struct Preemption {
     seed: u64,
-    /// Whether the guest has written to standard output. Pauses begin only then, because the guest may
-    /// still be compiling its program before that.
+    /// Whether pauses are allowed yet. They begin once the guest has written to standard output. Until then, the guest
+    /// may still be compiling its program.
     has_begun: bool,
     /// The virtual time at which the debt from all previous pauses reaches zero.
     debt_end: Duration,
-    /// The code locations that are no longer used for pauses, because a pause there made another thread spin.
+    /// The code locations at which threads are no longer paused, because an earlier pause there made another thread
+    /// busy-wait.
     avoided_locations: BTreeSet<u64>,
 }
 
@@ -84,7 +87,7 @@ pub struct Pause {
 }
 
 impl Pause {
-    /// Returns whether the pause lasts until `now` or longer.
+    /// Returns whether the pause ends at or after `now`.
     fn is_active_at(&self, now: Duration) -> bool {
         self.end >= now
     }
@@ -107,16 +110,19 @@ impl PauseOpportunities {
 }
 
 impl Guest {
-    /// Allows pauses from now on if the guest has written to standard output.
+    /// If the guest has written to standard output, allows pauses from now on.
     pub(super) fn begin_preemption_after_output(&mut self) {
         if let Some(preemption) = &mut self.preemption {
             preemption.has_begun |= !self.streams.outputs[0].bytes.is_empty();
         }
     }
 
-    /// Returns the number of pause opportunities for a time slice that begins now. A slice that resumes an interrupted
-    /// spin loop has none. The loop was interrupted at an arbitrary instruction, so the thread would pass different
-    /// breakpoints in different runs.
+    /// Returns the number of pause opportunities for a time slice that begins now. `resume` describes how the thread
+    /// continues.
+    ///
+    /// A slice has no opportunities if it resumes a spin loop that the supervisor interrupted. The interruption hit an
+    /// arbitrary instruction, so the thread would reach different breakpoints in different runs, and pauses would not
+    /// be reproducible.
     pub(super) fn pause_opportunities(&self, resume: Resume) -> PauseOpportunities {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
             preemption.has_begun
@@ -131,8 +137,9 @@ impl Guest {
         })
     }
 
-    /// Randomly decides whether to pause a running thread, and returns the pause if so. `location` is any number that
-    /// identifies the thread's location, such as an address.
+    /// Randomly decides whether to pause the running thread `id`. Returns the `Outcome` that delays the thread, or
+    /// `None` if the thread should keep running. `location` is any number that identifies the thread's place in the
+    /// code, such as an address.
     pub(super) fn maybe_pause(
         &mut self,
         id: Id,
@@ -144,8 +151,8 @@ impl Guest {
             .preemption
             .as_mut()
             .filter(|_| opportunities.try_consume())?;
-        // Derive the odds from the seed, the location and the current virtual second. Reversing the bits of the seconds
-        // keeps them apart from the location, because addresses do not use the highest bits.
+        // Derive the odds from the seed, the location and the current virtual second. `reverse_bits` moves the time
+        // into the high bits of the key. Addresses do not use those bits, so the time and the location do not overlap.
         let key = preemption.seed ^ location ^ self.clock.now().as_secs().reverse_bits();
         let mut location_rng = Xoshiro256PlusPlus::seed_from_u64(key);
         let odds = PAUSE_ODDS[location_rng.random_range(0..PAUSE_ODDS.len())];
@@ -165,11 +172,11 @@ impl Guest {
         Some(self.delay_thread(duration, resume))
     }
 
-    /// Lets all other runnable threads go before those whose pause ends at this instant, by removing the latter from
-    /// `runnable`. If no other thread can run, `runnable` is left unchanged.
+    /// Removes each thread whose pause ends at this instant from `runnable`, so that the other threads run first. If no
+    /// other thread can run, `runnable` is left unchanged.
     ///
-    /// If a thread is paused while holding an interpreter's global lock, it releases the lock only after the pause.
-    /// Without this rule, the thread would reacquire the lock before any other thread had made much progress.
+    /// This matters for a thread that holds an interpreter's global lock during its pause. The thread releases the lock
+    /// after the pause. If it kept running, it would reacquire the lock before any other thread had made much progress.
     pub(super) fn deprioritize_paused_threads(&self, runnable: &mut Vec<(Id, Resume)>) {
         let was_not_paused = |(id, _): &(Id, Resume)| {
             let pause = self.threads[id].pause;

@@ -1,9 +1,9 @@
-//! Finds the *synchronization points* in a process's code. These are the lock operations at which the supervisor may
-//! pause a thread to expose races.
+//! Finds the *synchronization points* in the code of a traced process. A synchronization point is a lock operation. The
+//! supervisor, which traces the process, may pause a thread at such a point to expose races.
 //!
-//! Go and Rust inline their lock operations, so their synchronization points are the program's atomic instructions.
-//! Other languages call the C library's lock functions. Both kinds of points can be found even in a stripped
-//! executable.
+//! Go and Rust inline their lock operations, so the points in a Go or Rust program are its atomic instructions.
+//! Programs in other languages call the C library's lock functions, so their points are in that library. Both kinds of
+//! points can be found even in a stripped executable.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -17,8 +17,8 @@ use crate::platform::go::functions as go;
 use crate::platform::kernel::tracee::Tracee;
 
 /// The C library functions that release a lock. `sem_post` is included because Python's locks are semaphores. `fputs`
-/// and `fwrite` are included because they lock and unlock a stream internally. C++ calls them for each `<<` on
-/// `std::cout`.
+/// and `fwrite` are included because they lock and unlock a stream internally. C++ programs call these two functions
+/// for each `<<` on `std::cout`.
 const UNLOCK_FUNCTIONS: [&str; 6] = [
     "pthread_mutex_unlock",
     "pthread_rwlock_unlock",
@@ -33,13 +33,13 @@ const C_LIBRARIES: [&str; 4] = ["libc.so", "libc-", "libpthread", "ld-musl"];
 
 #[derive(Clone, Copy)]
 pub enum SyncPoint {
-    /// A thread may be paused before this instruction.
+    /// A thread may be paused just before it executes the instruction at this point.
     PauseLocation,
-    /// One of the [`UNLOCK_FUNCTIONS`] begins here. A thread may be paused at the function's return address.
+    /// This point is the entry of one of the [`UNLOCK_FUNCTIONS`]. A thread may be paused when the function returns.
     UnlockFunction,
 }
 
-/// A cache of the synchronization points in each file, with their file offsets.
+/// Caches the synchronization points of each file. Each point is paired with its offset in the file.
 #[derive(Default)]
 pub struct SyncPointCache(BTreeMap<FileVersion, Vec<(u64, SyncPoint)>>);
 
@@ -49,11 +49,13 @@ pub struct SyncPointCache(BTreeMap<FileVersion, Vec<(u64, SyncPoint)>>);
 struct FileVersion {
     device: u64,
     inode: u64,
+    /// The modification time, as seconds and nanoseconds.
     modified: (i64, i64),
 }
 
 impl SyncPointCache {
-    /// Returns the synchronization points in a process's executable and C library, with their addresses.
+    /// Returns the synchronization points in a process's executable and C library. Each point is paired with its
+    /// address in the process.
     pub fn find_in_process(&mut self, Tracee(id): Tracee) -> Vec<(u64, SyncPoint)> {
         let link = format!("/proc/{id}/exe");
         let program = fs::read_link(&link).unwrap_or_default();
@@ -101,11 +103,12 @@ impl SyncPointCache {
 /// A part of a file that is mapped as code.
 struct Mapping<'a> {
     addresses: Range<u64>,
+    /// The file offset at which the mapping starts.
     offset: u64,
     path: &'a Path,
 }
 
-/// Parses a line of `/proc/PID/maps`. Returns `None` unless the line describes code that is mapped from a file.
+/// Parses a line of `/proc/PID/maps`. Returns `None` if the mapping is not executable code from a file.
 fn parse_code_mapping(line: &str) -> Option<Mapping<'_>> {
     let parse_hex = |digits| u64::from_str_radix(digits, 16).ok();
     let mut fields = line.split(' ');
@@ -123,7 +126,7 @@ fn is_c_library(path: &Path) -> bool {
     C_LIBRARIES.iter().any(|library| name.starts_with(library))
 }
 
-/// Returns the synchronization points in an executable or a library, with their file offsets.
+/// Returns the synchronization points in an executable or a library. Each point is paired with its offset in the file.
 fn find_sync_points(mut binary: Binary) -> Vec<(u64, SyncPoint)> {
     let pause_addresses =
         go_pause_addresses(&mut binary).or_else(|| rust_pause_addresses(&mut binary));
@@ -161,7 +164,8 @@ fn rust_pause_addresses(binary: &mut Binary) -> Option<Vec<u64>> {
     points_around_atomics(binary, functions.into_iter())
 }
 
-/// Returns the addresses before and after the atomic instructions in these functions.
+/// Returns the addresses just before and just after each atomic instruction in `functions`. Each function is given as
+/// an address range.
 fn points_around_atomics(
     binary: &mut Binary,
     functions: impl Iterator<Item = Range<u64>>,

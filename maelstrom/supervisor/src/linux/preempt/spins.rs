@@ -1,10 +1,11 @@
-//! Detects that a thread is spinning on a lock held by a paused thread, and blocks the spinning thread. The supervisor
-//! pauses threads on purpose to expose races, and runs only one thread at a time, so the spin would otherwise never
-//! end.
+//! Detects and blocks a thread that is spinning on a lock while the lock's holder is paused. The supervisor pauses
+//! threads on purpose to expose races. It also runs only one thread at a time, so the holder cannot resume until the
+//! spinning thread is blocked.
 //!
-//! A spin loop makes no system calls, so the supervisor's watchdog thread has to interrupt it. The interrupt arrives at
-//! an arbitrary instruction, and must not make the run nondeterministic. The thread is therefore blocked only if its
-//! registers keep returning to the same state, which means that it is making no progress.
+//! A spin loop makes no system calls, so the supervisor's watchdog thread has to interrupt the loop. Each interrupt
+//! arrives at an arbitrary instruction, so blocking a thread that is making progress would make the run
+//! nondeterministic. The supervisor therefore samples the thread's registers at each interrupt, and blocks the thread
+//! only if the same register values keep recurring.
 
 use super::Pause;
 use crate::platform::arch::Registers;
@@ -12,9 +13,9 @@ use crate::platform::clock::RESOLUTION;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Outcome, Resume, State, Thread};
 
-/// A thread is considered to be spinning if this many of its last [`SAMPLE_WINDOW`] samples are equal. A spin loop has
-/// only a few instructions, so equal samples are likely. An interpreter's loop can also repeat a state, but it has
-/// hundreds of instructions, so its samples are rarely equal.
+/// A thread counts as spinning if at least this many of its last [`SAMPLE_WINDOW`] register samples are equal. A spin
+/// loop has only a few instructions, so equal samples are likely. An interpreter's main loop can also repeat register
+/// values, but that loop has hundreds of instructions, so its samples are rarely equal.
 const MIN_EQUAL_SAMPLES: usize = 4;
 const SAMPLE_WINDOW: usize = 8;
 
@@ -32,9 +33,11 @@ impl RegisterSamples {
 }
 
 impl Guest {
-    /// Enables spin detection for the thread that is about to run, if another thread could be holding a lock that it
-    /// needs. That is the case if another thread is paused or ready to run.
+    /// Enables spin detection for thread `id`, which is about to run. Detection is enabled only if another thread is
+    /// paused or ready to run, because that thread could be holding a lock that thread `id` needs.
     pub(in crate::platform) fn watch_for_spins(&self, id: Id) {
+        // `has_begun` is false while the program is still starting up. The supervisor pauses no threads during that
+        // time.
         if self
             .preemption
             .as_ref()
@@ -45,14 +48,17 @@ impl Guest {
             };
             let may_be_blocked = self.active_pauses().next().is_some()
                 || self.threads.iter().any(is_other_ready_thread);
+            // The "computing" alarm interrupts a thread that has been running for a while.
             self.shared
                 .watchdog
                 .set_computing_alarm_enabled(may_be_blocked);
         }
     }
 
-    /// Blocks a spinning thread until the paused threads have run. Detecting a spin is slow (0.1 s of real time), so
-    /// the code locations of the current pauses are never used for pauses again.
+    /// Blocks a spinning thread until all current pauses have ended.
+    ///
+    /// Detecting a spin is slow (0.1 s of real time). This method therefore also records the code locations of the
+    /// current pauses, and the supervisor never pauses a thread there again.
     pub(in crate::platform) fn wait_for_paused_threads(&mut self) -> Outcome {
         let pauses: Vec<Pause> = self.active_pauses().collect();
         if let Some(preemption) = &mut self.preemption {

@@ -1,5 +1,7 @@
-//! Replies to each input line with the next value of a counter, using one thread per line. The argument `two-sections`
-//! selects a variant that has a race.
+//! Replies to each input line with the next value of a counter. Each line is handled by its own thread.
+//!
+//! With the argument `two-sections`, a thread reads the counter in one critical section and updates it in another. This
+//! creates a race in which two threads can reply with the same number.
 
 use std::sync::Mutex;
 

@@ -1,4 +1,5 @@
-//! Finds dependency cycles: each transaction must precede the next, and the last must precede the first.
+//! Explains the dependency cycles that the checker found. In such a cycle, each transaction must precede the next, and
+//! the last must precede the first.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +13,19 @@ use crate::explanation::{Part, Picture, Record, Transaction};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
 
-/// The maximum number of transactions in an explanation.
+/// The maximum number of transactions in an explained cycle. Longer cycles are skipped.
 const TRANSACTIONS_MAX: usize = 6;
 
 /// The maximum number of micro-operations (reads and writes) that a picture shows per transaction.
 const MICRO_OPS_MAX: usize = 5;
 
-/// The number of trailing list elements that a picture shows.
+/// If a read returned a list, a picture shows only this many elements from the end of the list.
 const ELEMENTS_SHOWN: usize = 5;
 
-/// The maximum length of a micro-operation in a picture, in characters.
+/// The maximum length of a micro-operation's description in a picture, in characters.
 const MICRO_OP_CHARS_MAX: usize = 34;
 
-/// Returns one cycle for each anomaly that the checker reported, shortest first.
+/// Explains one cycle for each type of anomaly that the checker reported. The shortest cycles come first.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let analysis = records.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
@@ -61,9 +62,10 @@ fn format_value(value: &Option<Value>) -> String {
     value.as_ref().unwrap_or(&Value::Nil).words()
 }
 
-/// Returns the reason why `first` precedes `second`, as a clause and as a short label. `first` and `second` are the
-/// names of the transactions, such as `T1`.
+/// Returns two descriptions of why `first` precedes `second`: a full clause and a short label. `first` and `second` are
+/// the names of the transactions, such as `T1`.
 fn describe_dependency(dependency: &Dependency, first: &str, second: &str) -> [String; 2] {
+    // `version` is the value that `first` read or wrote, and `next` is the value that `second` wrote.
     let [key, version, next] =
         [&dependency.key, &dependency.version, &dependency.next].map(format_value);
     match dependency.relation {
@@ -104,8 +106,8 @@ fn fractured_read_writer(dependencies: &[Dependency]) -> Option<usize> {
 }
 
 impl<'a> Cycle<'a> {
-    /// Returns the two halves of the headline: what is wrong, and why. The first half is called the claim. `reasons`
-    /// has one clause per dependency.
+    /// Returns the two halves of the headline. The first half, the *claim*, states what is wrong. The second half gives
+    /// the evidence. `clauses` describes the dependencies, with one clause for each.
     fn headline_parts(&self, records: &Records<'_>, reasons: &[String]) -> (String, String) {
         let (count, dependencies) = (self.operations.len(), self.dependencies);
         let count_word = ["Two", "Three", "Four", "Five", "Six"][count - 2];
@@ -163,7 +165,7 @@ impl<'a> Cycle<'a> {
         }
     }
 
-    /// Returns the claim that the transaction at position `reader` missed a write that had already been acknowledged.
+    /// Returns the claim for a stale read: the transaction at index `reader` missed an acknowledged write.
     fn stale_read_claim(&self, records: &Records<'_>, reader: usize) -> String {
         let dependency = &self.dependencies[reader];
         let reader_phrase =
@@ -211,9 +213,11 @@ impl<'a> Cycle<'a> {
         }
     }
 
-    /// Returns the writes that a transaction did not see, if the cycle is a stale read or write skew. Returns an empty
-    /// list for any other cycle. There, not seeing a write is not an error in itself, so finding out why would not
-    /// explain the anomaly.
+    /// Returns the writes that a transaction missed, so that the caller can look for the cause. This applies only to
+    /// stale reads and write skew.
+    ///
+    /// For other cycles, the list is empty. Such a cycle can also contain a missed write, but missing that write is not
+    /// an error in itself, so its cause would not explain the anomaly.
     fn missed_writes(&self) -> Vec<Symptom<'a>> {
         let ([first, second], [a, b]) = (self.dependencies, &self.operations[..]) else {
             return Vec::new();
@@ -236,7 +240,8 @@ impl<'a> Cycle<'a> {
             .collect()
     }
 
-    /// Returns up to `MICRO_OPS_MAX` micro-operations of a transaction, preferring those that prove a dependency.
+    /// Selects up to `MICRO_OPS_MAX` micro-operations of a transaction for the picture. Micro-operations that cause a
+    /// dependency have priority.
     fn shown_micro_ops(&self, transaction: usize) -> Vec<Part> {
         let previous_transaction =
             (transaction + self.dependencies.len() - 1) % self.dependencies.len();
@@ -244,6 +249,7 @@ impl<'a> Cycle<'a> {
             &self.dependencies[transaction],
             &self.dependencies[previous_transaction],
         );
+        // `steps` holds the indices of the two micro-operations that cause a dependency, one in each transaction.
         let outgoing_op = outgoing.steps.map(|(first, _)| first);
         let incoming_op = incoming.steps.map(|(_, second)| second);
         let micro_ops = self.operations[transaction].value.as_seq();
@@ -278,7 +284,8 @@ impl<'a> Cycle<'a> {
     }
 }
 
-/// Finds a list read that shows the dependency's two versions next to each other, and so proves their order.
+/// Finds a read that proves the order of a dependency's two values. Such a read returned a list in which
+/// `dependency.next` directly follows `dependency.version`.
 fn find_order_proof<'a>(records: &Records<'a>, dependency: &Dependency) -> Option<&'a Operation> {
     let (version, next) = (dependency.version.as_ref()?, dependency.next.as_ref()?);
     let mut reads = records.history.clients().filter(|op| op.kind == Kind::Ok);

@@ -1,4 +1,5 @@
-//! Finds lists whose order differs between reads, and transactions that overwrote the same version.
+//! Finds examples of two anomalies: reads that disagree about the order of a list, and transactions that overwrote the
+//! same version of a key.
 
 use std::collections::BTreeSet;
 
@@ -12,15 +13,16 @@ use crate::explanation::phrases::{KeyAccess, excerpt};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// The maximum number of keys, and of lists per key, to examine when looking for the clearest example of the anomaly.
+/// The maximum number of keys to examine when looking for reads that disagree.
 const KEYS_MAX: usize = 8;
+/// The maximum number of reads to compare for each key. The reads with the shortest lists are kept.
 const LISTS_MAX: usize = 60;
 
-/// The maximum number of transactions to show when several overwrote the same version.
+/// When several transactions overwrote the same version, an example shows at most this many of them.
 const UPDATES_MAX: usize = 3;
 
-/// Returns one example for each key whose reads disagree about the order. If there are none, returns at most one
-/// example of transactions that overwrote the same version.
+/// Returns one example for each key whose reads disagree about the order of the list. If there is no such example,
+/// looks for transactions that overwrote the same version, and returns at most one example of that anomaly.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let contradictions = &records.contradictions;
     let with_flaw = |flaw: Flaw| {
@@ -51,7 +53,8 @@ fn elements(list: &Value) -> &[Value] {
     list.as_seq().unwrap_or_default()
 }
 
-/// Describes the two shortest reads of a key that disagree about the order of its elements.
+/// Describes two reads that disagree about the order of a list. `contradiction` is the checker's finding, and names the
+/// list's key.
 fn describe_order_conflict<'a>(
     records: &'a Records<'a>,
     contradiction: &'a Contradiction,
@@ -75,7 +78,8 @@ fn describe_order_conflict<'a>(
     let conflicts = pairs.filter_map(|mut pair| {
         pair.sort_by_key(|(read, _)| read.index);
         let [a, b] = pair.map(|(_, list)| elements(list));
-        // Find where the lists diverge. Prefer pairs in which both lists contain both diverging elements. Among those
+        // Find the first position at which the lists differ. The two elements there are the diverging elements. The
+        // clearest example is a pair in which each list contains both elements, in opposite orders. Among equally clear
         // pairs, prefer short lists.
         let index = a.iter().zip(b).position(|(a, b)| a != b)?;
         let is_reversed = a.contains(&b[index]) && b.contains(&a[index]);
@@ -87,6 +91,7 @@ fn describe_order_conflict<'a>(
     });
     let (_, [(first, first_list), (second, second_list)], diverging_elements) =
         conflicts.min_by_key(|(rank, ..)| *rank)?;
+    // The first read's diverging element is lost if it is missing from the second read and from all later reads.
     let mut later_reads = all_reads
         .iter()
         .filter(|(read, _)| read.index >= second.index);

@@ -1,5 +1,6 @@
-//! Explains anomalies that have no dedicated module. The explanation lists the operations that prove the anomaly, or
-//! all operations if the run is small, in chronological order.
+//! Explains the anomalies that no other module handles. The checker reports each anomaly as a *contradiction*: a set of
+//! operations that cannot all be correct. An explanation consists of a headline and a chronological list of *events*.
+//! Here, the events are mainly those operations.
 
 use super::{Anomaly, Symptom};
 use crate::edn::Value;
@@ -10,18 +11,18 @@ use crate::explanation::{EVENTS_MAX, Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
 
-/// The maximum length of a claim, in characters. The claim is the first half of the explanation's headline, and states
-/// what is wrong.
+/// The maximum length of a claim, in characters. The *claim* is the part of the headline that states what is wrong.
 const CLAIM_CHARS_MAX: usize = 220;
 
 /// The maximum length of a value in a claim, in characters.
 const VALUE_CHARS_MAX: usize = 80;
 
-/// The maximum number of operations shown for a contradiction. Each operation takes up one of the explanation's
-/// `EVENTS_MAX` events, and the remaining events are reserved for the cause.
+/// The maximum number of operations shown for a contradiction. An explanation has at most `EVENTS_MAX` events, and two
+/// of them are reserved for the cause of the anomaly.
 const OPERATIONS_MAX: usize = EVENTS_MAX - 2;
 
-/// Describes the first contradiction that the checker reported, by listing its operations.
+/// Returns an anomaly that lists the operations of the checker's first contradiction, or `None` if there is nothing to
+/// list.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let contradiction = records.contradictions.first()?;
     let entries = records.operations(&contradiction.operations);
@@ -79,8 +80,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     })
 }
 
-/// Returns a [`Symptom::FailedWriteWasRead`] for the first write of `operation`, if `operation` is a failed
-/// transaction.
+/// If `operation` is a failed transaction, returns a [`Symptom::FailedWriteWasRead`] for its first write.
 fn failed_write_symptom(operation: &Operation) -> Option<Symptom<'_>> {
     let micro_ops = operation
         .value
@@ -96,7 +96,8 @@ fn failed_write_symptom(operation: &Operation) -> Option<Symptom<'_>> {
         })
 }
 
-/// Returns a draft explanation with the first operations and faults of a run, regardless of the verdict.
+/// Returns a draft explanation that lists the first few operations and faults of a run. The run does not need to have
+/// an anomaly.
 pub(in crate::analysis::explanation) fn first_operations<'a>(
     records: &'a Records<'a>,
 ) -> Draft<'a> {
@@ -111,7 +112,7 @@ pub(in crate::analysis::explanation) fn first_operations<'a>(
     draft
 }
 
-/// Two replies that cannot both be correct.
+/// A contradiction between exactly two operations, with the text that describes it.
 struct Conflict<'a> {
     operations: [&'a Operation; 2],
     claim: String,
@@ -127,7 +128,7 @@ fn describe_duplicate_id<'a>(
 ) -> Option<Conflict<'a>> {
     let first = *operations.first()?;
     let id = shortened(&id.words(), VALUE_CHARS_MAX);
-    // A collision between two nodes is more informative than a repetition on one node.
+    // Prefer an example in which two different nodes generated the ID, because that is more informative.
     let mut candidates = operations.iter();
     let op_on_other_node = candidates.find(|op| records.node(op) != records.node(first));
     let pair = [first, *op_on_other_node.or(operations.get(1))?];
@@ -156,7 +157,8 @@ fn describe_duplicate_id<'a>(
     })
 }
 
-/// Returns the responding node, the reported leader and the term from the reply to a `leader` operation.
+/// Returns three fields of the reply to a `leader` operation: the node that replied, the leader that it reported, and
+/// the term.
 fn leader_reply(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
     let completion = records.ok_completion(operation)?;
     let field = |name: &str| completion.value.get(name).map(Value::words);
@@ -245,8 +247,9 @@ fn describe_term_regression<'a>(
     })
 }
 
-/// Extracts a claim from a checker's message: the first example in the message, or the first line if there are no
-/// examples. Parenthesized references to operations are removed, because the events already show them.
+/// Extracts a claim from a checker's message. The message may list examples on indented lines. The claim is the first
+/// example, or the first line if there are no examples. References such as `(operation 12)` are removed, because the
+/// events already show those operations.
 fn extract_claim(text: &str) -> String {
     let mut lines = text.lines();
     let first = lines.next().unwrap_or_default();
@@ -272,7 +275,8 @@ mod tests {
 
     #[test]
     fn timestamp_ids_are_recognized() {
-        // The history has an entry every 10 ms. The first ID is returned twice.
+        // The history has an entry every 10 ms, so an ID is generated every 20 ms. The first two operations return the
+        // same ID.
         let headline = |first: i64, step: i64| {
             let ids = (0..20).map(|number| (number % 2, first + step * number.max(1)));
             let history: Vec<String> = ids

@@ -1,8 +1,8 @@
 //! Finds lost, duplicated or reordered messages in a Kafka-style log, and shows them in a grid. The grid is a picture
 //! with a row for each operation and a column for each offset.
 //!
-//! A view (`LogView`) holds the messages of one key that one operation sent or polled. The proof of an anomaly is the
-//! list of operations that the checker cites for it.
+//! A *view* (`LogView`) holds the messages that one operation sent to a key or polled from a key. The *proof* of an
+//! anomaly is the list of operations that the checker cites as evidence.
 
 pub(super) mod view;
 
@@ -19,16 +19,16 @@ use crate::explanation::records::Records;
 use crate::explanation::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 use crate::history::{Kind, Operation};
 
-/// The maximum number of offsets that are shown.
+/// The maximum number of offsets (columns) in a grid.
 const OFFSETS_MAX: usize = 9;
 
 /// The maximum number of operations in an explanation.
 const OPERATIONS_MAX: usize = 6;
 
-/// The checker's name for an offset that holds several messages.
+/// The checker's name for the anomaly in which several messages have the same offset.
 const INCONSISTENT_OFFSETS: &str = "inconsistent-offsets";
 
-/// The anomalies that can be caused by an incorrect poll alone, even if the stored log is correct.
+/// The anomalies that an incorrect poll can cause even when the stored log is correct.
 const POLL_ANOMALIES: [&str; 7] = [
     "lost-write",
     "unreached",
@@ -39,11 +39,12 @@ const POLL_ANOMALIES: [&str; 7] = [
     "int-nonmonotonic-poll",
 ];
 
-/// The maximum number of duplicate offsets to examine when looking for the clearest explanation.
+/// The maximum number of offset collisions to examine when looking for the clearest explanation. In a *collision*, two
+/// sends are assigned the same offset.
 const DUPLICATE_OFFSETS_MAX: usize = 8;
 
-/// Returns examples of the log's anomalies: the most important anomaly as a grid, followed by pairs of sends that were
-/// assigned the same offset.
+/// Returns examples of the log's anomalies. The first example shows the most important anomaly in a grid. Each further
+/// example describes one offset collision.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut contradictions = records.contradictions.iter();
     let inconsistency =
@@ -67,8 +68,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let duplicates = duplicates.take(DUPLICATE_OFFSETS_MAX);
     let collision_examples =
         duplicates.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
-    // If no cause is found, the caller shows the first example in the list. A grid is then more informative than a pair
-    // of colliding sends, so the grid goes first.
+    // The caller tries to find the cause behind each example. If it finds no cause at all, it shows the first example.
+    // The grid goes first because it is more informative than a pair of colliding sends.
     describe_all_in_grids(records)
         .take(1)
         .chain(collision_examples)
@@ -112,7 +113,7 @@ fn describe_same_offset<'a>(
     }
 }
 
-/// Describes each anomaly of a log with a grid, most important first.
+/// Describes the log's anomalies, most important first. Each description includes a grid.
 pub(super) fn describe_all_in_grids<'a>(
     records: &'a Records<'a>,
 ) -> impl Iterator<Item = Anomaly<'a>> {
@@ -153,6 +154,8 @@ fn describe_in_grid<'a>(
     columns.truncate(OFFSETS_MAX);
     columns.sort();
     let failed_send = affected.find_failed_send(key);
+    // An explanation also lists its operations as events, and each grid row holds the index of its event. If there is a
+    // failed send, that send is event 0 and has no row, so the indices then start at 1.
     let rows = shown_views.iter().zip(failed_send.iter().len()..);
     let rows = rows.map(|(view, event)| GridRow {
         event,
@@ -184,7 +187,7 @@ fn describe_in_grid<'a>(
             key,
             proof: &contradiction.operations,
         });
-        // The poll that proves the anomaly should have returned the message of a send that had already completed.
+        // Look for a send that the proof's last poll missed, although the send had completed before the poll began.
         let poll = views.iter().rfind(|view| {
             !view.is_send && contradiction.operations.contains(&view.operation.index)
         });
@@ -215,7 +218,7 @@ fn describe_in_grid<'a>(
     })
 }
 
-/// The messages that the explanation is about.
+/// The messages that an anomaly affects, such as the lost or duplicated messages.
 struct AffectedMessages<'a> {
     records: &'a Records<'a>,
     contradiction: &'a Contradiction,
@@ -224,8 +227,8 @@ struct AffectedMessages<'a> {
 }
 
 impl<'a> AffectedMessages<'a> {
-    /// Selects the operations to show: those that prove the anomaly, and other operations that observed the same
-    /// offsets.
+    /// Selects the views to show. They come from the operations in the proof, and from other operations that observed
+    /// or skipped the affected messages.
     fn select_views<'v, 'h>(&self, views: &'v [LogView<'h>]) -> Vec<&'v LogView<'h>> {
         let is_in_proof = |view: &LogView<'_>| {
             self.contradiction
@@ -242,8 +245,8 @@ impl<'a> AffectedMessages<'a> {
                     .iter()
                     .any(|offset| view.poll_spans_offset(*offset))
         };
-        // The anomaly `unseen` means that no poll reached the message. In that case, also include the poll with the
-        // highest offset, to show where polls stop.
+        // The anomaly `unseen` means that no poll reached the message's offset. In that case, also include the poll
+        // that reached the highest offset, to show how far the polls got.
         let polls = views.iter();
         let polls = polls.filter(|view| !view.is_send && self.contradiction.anomaly == "unseen");
         let furthest_poll = polls.max_by_key(|view| view.offset_range().1);
@@ -251,7 +254,7 @@ impl<'a> AffectedMessages<'a> {
         let others = others.into_iter().filter(|view| is_relevant(view));
         let mut shown_views: Vec<&LogView<'_>> = Vec::new();
         for view in proof.into_iter().chain(others).chain(furthest_poll) {
-            // Skip a poll if an operation with the same messages has already been selected.
+            // Skip a poll if a view that is already selected has the same messages.
             let is_redundant = shown_views
                 .iter()
                 .any(|other| other.messages == view.messages);
@@ -263,7 +266,7 @@ impl<'a> AffectedMessages<'a> {
         shown_views
     }
 
-    /// Returns a failed send whose message was polled anyway, together with that message.
+    /// Finds a send that failed but whose message was polled anyway. Returns the send and its message.
     fn find_failed_send(&self, key: &Value) -> Option<(&'a Operation, &'a Value)> {
         let mut failed_operations = self
             .records
@@ -293,7 +296,7 @@ impl<'a> AffectedMessages<'a> {
         }
     }
 
-    /// Returns the grid cell that shows an operation's observation at `offset`.
+    /// Returns the grid cell that shows what `view` contains at `offset`.
     fn cell(&self, view: &LogView<'_>, offset: i64) -> Cell {
         let message = view
             .messages
@@ -347,7 +350,7 @@ impl<'a> AffectedMessages<'a> {
         }
     }
 
-    /// Returns the two halves of the headline: what is wrong, and the details.
+    /// Returns the two parts of the explanation's headline: a claim that says what is wrong, and the details.
     fn headline_parts(&self, shown_views: &[&LogView<'_>]) -> (String, String) {
         let (records, contradiction) = (self.records, self.contradiction);
         let key = contradiction
@@ -362,11 +365,13 @@ impl<'a> AffectedMessages<'a> {
             views.map(|view| view.operation).collect()
         };
         let (sends, polls) = (operations_of(true), operations_of(false));
-        // If no send is shown, name the nodes of the polls instead.
+        // `action` is a pair of verbs. The first is used with node names, and the second with client names if the nodes
+        // are unknown. If the grid shows no send, the subject comes from the polls instead.
         let describe_senders = |action: [&str; 2]| {
             records.subject_and_verb(if sends.is_empty() { &polls } else { &sends }, action)
         };
-        // Blame only the last operation of the proof. Other polls are shown for comparison, and may be correct.
+        // Blame only the last operation of the proof. The other polls in the grid are there for comparison, and may be
+        // correct.
         let last_operation =
             records.operations(contradiction.operations.last().copied().as_slice());
         let describe_pollers = |action| records.subject_and_verb(&last_operation, action);

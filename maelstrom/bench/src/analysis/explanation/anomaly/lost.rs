@@ -1,4 +1,4 @@
-//! Finds values that were acknowledged but are missing from a later read.
+//! Finds set elements that were acknowledged but are missing from a later read.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +9,10 @@ use crate::explanation::draft::Draft;
 use crate::explanation::records::Records;
 use crate::history::Operation;
 
-/// The maximum number of lost values to examine when looking for the clearest cause.
+/// The maximum number of lost elements to examine when looking for the clearest cause.
 const LOST_VALUES_MAX: usize = 8;
 
-/// Returns examples of lost values. Each example pairs a value with one read that lacks it.
+/// Returns examples of lost elements. Each example pairs an element with one read that lacks it.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<SetAnalysis>() else {
         return Vec::new();
@@ -20,13 +20,15 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(LOST_VALUES_MAX) {
         let set_reads = records.recent_set_reads(&lost.element);
-        // Make an example for each node whose last read lacks the value. All such nodes are needed because some yield
-        // better explanations than others. If a message was dropped, its intended receiver is a better example than the
-        // nodes that would have gotten the value from that receiver.
+        // Make an example for every node whose last read lacks the element, because some nodes give clearer
+        // explanations than others. Suppose that a message to n1 was dropped, and that n1 would have passed the element
+        // on to n2. Then n1 is a better example than n2.
         let mut seen_nodes = BTreeSet::new();
         let last_reads = set_reads
             .iter()
             .filter(|set_read| seen_nodes.insert(&set_read.node));
+        // Keep a read only if it began after the element was first acknowledged or read, which happened at history
+        // index `lost.known`.
         let reads_without_element = last_reads.filter(|last_read| {
             !last_read.has_element && records.pair(last_read.read).0.index > lost.known
         });
@@ -34,10 +36,12 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
             .map(|last_read| last_read.read)
             .collect();
         if reads.is_empty() {
+            // Fall back to the latest read that lacks the element, on any node.
             reads.extend(records.history.get(lost.last_absent));
         }
         examples.extend(reads.into_iter().filter_map(|read| {
             let node = records.node(read);
+            // For contrast, find the latest read that did contain the element. Prefer a read on the same node.
             let reads_with_element = set_reads.iter().filter(|set_read| set_read.has_element);
             let best_read = reads_with_element
                 .max_by_key(|candidate| (candidate.node == node, candidate.read.index));
@@ -52,6 +56,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     examples
 }
 
+/// Builds an example in which `read` lacks the lost element. Returns `None` if no operation added that element.
 fn build_example<'a>(
     records: &'a Records<'a>,
     lost: &'a LostElement,
@@ -65,6 +70,7 @@ fn build_example<'a>(
     draft.subject.member = Some(element);
     let add_event = draft.add_operation(add, Tone::Plain);
     let read_with_value = read_with_value.or_else(|| records.history.get(lost.last_present?));
+    // Show `read` as contradicting a read that did contain the element. If there is no such read, use the add instead.
     let correct_event = read_with_value.map_or(add_event, |read_with_value| {
         draft.add_operation(read_with_value, Tone::Established)
     });
@@ -75,6 +81,7 @@ fn build_example<'a>(
         (_, Some(node)) => format!("{node} had acknowledged it"),
         (_, None) => "it had been acknowledged".to_owned(),
     };
+    // The first verb is used if the subject is a node, and the second if it is a client.
     let reader_phrase = records.subject_and_verb(&[read], ["did not return", "did not read"]);
     Some(Anomaly {
         detail: Some(detail),

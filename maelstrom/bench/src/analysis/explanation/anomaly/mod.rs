@@ -1,5 +1,5 @@
-//! Finds the contradicting operations for each kind of anomaly, as the clients observed them. Finding the cause is left
-//! to module `detect`.
+//! Finds the client operations that show an anomaly by contradicting each other. This module only describes what the
+//! clients observed. The detectors in module `detect` then look for the cause.
 
 mod cycle;
 mod disorder;
@@ -23,33 +23,33 @@ use crate::history::Operation;
 pub(super) struct Anomaly<'a> {
     /// The checker's name for the anomaly, such as `lost`.
     pub name: String,
-    /// The first half of the explanation's headline, which states what is wrong. It has no final period.
+    /// The first half of the explanation's headline. This half states what is wrong, and has no final period.
     pub claim: String,
-    /// Details of the contradiction, which form the second half of the headline if no cause is found.
+    /// Details of the contradiction. If no cause is found, they become the second half of the headline.
     pub detail: Option<String>,
-    /// The explanation under construction. So far, it holds the contradicting operations.
+    /// The explanation under construction. At this stage, it holds only the contradicting operations.
     pub draft: Draft<'a>,
     /// The symptoms that the detectors in module `detect` should explain.
     pub symptoms: Vec<Symptom<'a>>,
 }
 
-/// An observation for which the detectors look for a cause.
+/// Incorrect behavior that the clients observed. The detectors look for its cause.
 #[derive(Clone, Copy)]
 pub(super) enum Symptom<'a> {
-    /// A read lacks an element of a set.
+    /// A read of a set did not return an element that had been added.
     MissingElement(MissingElement<'a>),
     /// A final read of a counter returned a value that the additions cannot produce.
     WrongSum { read: &'a Operation },
-    /// An operation should have seen the effect of another.
+    /// An operation did not see the effect of an earlier operation.
     MissedWrite(MissedWrite<'a>),
-    /// A compare-and-set succeeded on a key whose history is not linearizable.
+    /// A compare-and-set succeeded, and the history of its key is not linearizable.
     CompareAndSet {
         operation: &'a Operation,
         key: &'a Value,
         from: &'a Value,
         to: &'a Value,
     },
-    /// Two reads show two list elements in opposite orders. `reads[i]` shows `elements[i]` first.
+    /// Two reads of a list show the same two elements in opposite orders. `reads[i]` shows `elements[i]` first.
     ConflictingOrder {
         key: &'a Value,
         reads: [&'a Operation; 2],
@@ -66,11 +66,11 @@ pub(super) enum Symptom<'a> {
     LostState([&'a Operation; 2]),
     /// Two purchase orders together exceeded a product's stock.
     Oversold([&'a Operation; 2]),
-    /// A poll lacks the message of an earlier send. Polls are allowed to lag, so a replication message that merely
-    /// arrived late does not explain this symptom.
+    /// A poll of a Kafka-style log did not return a record that had been sent earlier. Polls are allowed to lag, so
+    /// slow replication alone does not explain this symptom.
     MissingFromPoll(MissedWrite<'a>),
-    /// Polls of a key skipped messages or went backward. `proof` holds the history indices of the operations that show
-    /// this.
+    /// Polls of a key skipped offsets or went backward. `proof` holds the history indices of the operations that show
+    /// the problem.
     BadPolls { key: &'a Value, proof: &'a [usize] },
 }
 
@@ -82,15 +82,15 @@ pub(super) struct MissingElement<'a> {
     pub read: &'a Operation,
 }
 
-/// Two operations on a key, where the second should have seen the effect of the first.
+/// Two operations on the same key. `second` should have seen the effect of `first`, but did not.
 #[derive(Clone, Copy)]
 pub(super) struct MissedWrite<'a> {
     pub first: &'a Operation,
     pub second: &'a Operation,
     pub key: &'a Value,
-    /// The value that the second operation saw instead, if any.
+    /// The stale value that `second` saw, if any.
     pub old: Option<&'a Value>,
-    /// The value that the second operation should have seen.
+    /// The value that `second` should have seen.
     pub new: &'a Value,
 }
 
@@ -124,7 +124,7 @@ pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         .unwrap_or_default()
 }
 
-/// Returns one example of each transaction cycle and each log anomaly.
+/// Returns one example of each anomaly that is a cycle of transactions or that concerns a Kafka-style log.
 pub(super) fn cycles_and_logs<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
     cycle::find(records)
         .into_iter()

@@ -1,4 +1,4 @@
-//! Finds an operation on a register that cannot be linearized, which is usually a stale read.
+//! Explains why the history of a register is not linearizable. The usual reason is a stale read.
 
 use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::{Contradiction, Flaw};
@@ -9,15 +9,16 @@ use crate::explanation::records::{Records, format_duration};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 
-/// The maximum number of recent writes that are examined for a faulty compare-and-set. It also limits the writes that
-/// are shown if the violation matches no known `Pattern`.
+/// The maximum number of recent writes to consider. This limit applies in two places: in the search for a faulty
+/// compare-and-set, and in the list of writes that `fallback_pattern` shows.
 const WRITES_MAX: usize = 6;
 
 /// The maximum number of keys to examine when looking for the clearest explanation.
 const KEYS_MAX: usize = 6;
 
-/// Returns one example for each key that is not linearizable. The examples with the fewest events come first.
+/// Returns one example of a violation for each non-linearizable key. The examples with the fewest events come first.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
+    // The checker reports every linearizability violation as `Flaw::Stale`.
     let stale_reads = records
         .contradictions
         .iter()
@@ -50,10 +51,11 @@ impl<'a> Call<'a> {
     }
 }
 
-/// The operations on one key. `invalid_call` is the operation that cannot be linearized.
+/// The operations on one key.
 struct Register<'a> {
     records: &'a Records<'a>,
     key: &'a Value,
+    /// The operation that cannot be linearized.
     invalid_call: Call<'a>,
     /// The other operations that began before `invalid_call` completed.
     other_calls: Vec<Call<'a>>,
@@ -61,16 +63,17 @@ struct Register<'a> {
     proof: &'a [usize],
 }
 
-/// A recognized kind of violation, with the operations that contradict the non-linearizable operation. `claim` is the
-/// text that states what is wrong.
+/// A description of a violation, with the operations that contradict the invalid call.
 #[derive(Default)]
 struct Pattern<'r, 'a> {
+    /// The sentence that states what is wrong.
     claim: String,
-    /// The earlier writes that led to the observed value.
+    /// The earlier writes to show as background. Usually, they wrote the value that was observed.
     earlier_writes: Vec<&'r Call<'a>>,
-    /// The operation that shows the actual value of the register.
+    /// The operation that most directly contradicts the invalid call. Usually, it shows the value that the register
+    /// really had.
     witness: Option<&'r Call<'a>>,
-    /// The operation whose effect the node should have seen.
+    /// The operation whose effect the invalid call should have observed.
     missed_call: Option<&'r Call<'a>>,
     /// Details of the contradiction.
     detail: Option<&'static str>,
@@ -79,6 +82,7 @@ struct Pattern<'r, 'a> {
 impl<'a> Register<'a> {
     fn new(records: &'a Records<'_>, contradiction: &'a Contradiction) -> Option<Register<'a>> {
         let (key, proof) = (contradiction.key.as_ref()?, &contradiction.operations[..]);
+        // The proof ends with the completion of the invalid call.
         let end = *proof.last()?;
         let pairs = records.history.pairs();
         let pairs = pairs.take_while(|(invocation, _)| invocation.index < end);
@@ -201,7 +205,7 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Matches two operations that both replaced a value that had been written only once.
+    /// Matches a double overwrite: a value was written only once, but two operations each observed it and replaced it.
     fn match_double_overwrite(&self) -> Option<Pattern<'_, 'a>> {
         let value = self.invalid_call.access.observed;
         let value = value.filter(|_| self.invalid_call.access.written.is_some())?;
@@ -220,7 +224,7 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Matches a stale read: the value had definitely been replaced before the operation began.
+    /// Matches a stale read: `invalid_call` observed a value that had definitely been replaced before the call began.
     fn match_stale_read(&self) -> Option<Pattern<'_, 'a>> {
         let (value, invalid_invocation) = (
             self.invalid_call.access.observed?,
@@ -240,7 +244,8 @@ impl<'a> Register<'a> {
                 .is_some_and(|index| index < invalid_invocation.index);
             is_after && is_before && call.value_after().is_some_and(|other| other != value)
         });
-        // The write of the newest value is more informative than a read of that value.
+        // Prefer the operation that wrote the newest value. It is more informative than an operation that only read the
+        // value.
         let newest_value = newer_calls
             .clone()
             .max_by_key(|call| call.completion_index())?
@@ -283,8 +288,9 @@ impl<'a> Register<'a> {
             .written
             .or(other_read.access.written)
             .is_none();
-        // Find the last write of the other value. Prefer a write on the node of the invalid read, because a message
-        // must then have restored the old value on that node.
+        // Find the last write of the value that `other_read` returned. Prefer a write that ran on the same node as the
+        // invalid read. Such a write shows that the node once had that value, so a message must have restored the old
+        // value.
         let node = |call: &Call<'_>| self.records.node(call.invocation);
         let other_value = other_read.access.observed?;
         let writers = self
@@ -310,7 +316,8 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Lists the last writes before `invalid_call`. This is the fallback if no pattern matches.
+    /// Returns a generic pattern that lists the last writes before `invalid_call`. It is used if none of the `match_`
+    /// methods succeeds.
     fn fallback_pattern(&self) -> Pattern<'_, 'a> {
         let other_calls = self.other_calls.iter();
         let writers = other_calls.filter(|call| call.access.written.is_some() && !call.has_failed);
@@ -324,7 +331,8 @@ impl<'a> Register<'a> {
         }
     }
 
-    /// Describes the value that `invalid_call` observed, such as `n1 still had value 4 for key 0`.
+    /// Describes what `invalid_call` observed, as in `n1 still had value 4 for key 0`. If the node is unknown, the
+    /// sentence names the client instead, and uses `client_verb` in place of `node_verb`.
     fn describe_observation(&self, node_verb: &str, client_verb: &str) -> String {
         let value_phrase = excerpt(
             self.invalid_call.access.observed.unwrap_or(&Value::Nil),
@@ -346,7 +354,7 @@ impl<'a> Register<'a> {
     }
 }
 
-/// Returns the claim that several operations replaced the same value.
+/// Returns a sentence that says that the `overwriters` all replaced the same value.
 pub(super) fn double_overwrite_claim(
     records: &Records<'_>,
     key: &Value,

@@ -1,4 +1,4 @@
-//! Finds purchase orders that were accepted although the product was out of stock.
+//! Explains overselling in the orders workload: the shop accepted an order for more units than it had in stock.
 
 use super::{Anomaly, Symptom};
 use crate::explanation::Tone;
@@ -7,7 +7,7 @@ use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::workload::OrdersAnalysis;
 
-/// The maximum number of stock movements (restocks and orders) that are shown. The most recent ones are kept.
+/// The maximum number of stock movements (restocks and orders) in an explanation. Older movements are omitted.
 const MOVEMENTS_MAX: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
@@ -29,6 +29,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
             stock => format!("{stock} left"),
         };
         let (node, quantity) = (records.node(operation), movement.change.abs());
+        // Each movement gets a short label for the diagram and a full sentence for the text.
         let label_and_text = match &movement.order {
             Some(order) => [
                 format!("{order} takes {quantity}: {stock}"),
@@ -58,6 +59,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let has_several_sellers = sale_operations
         .iter()
         .any(|sale| records.node(sale) != seller);
+    // `subject_and_verb` takes one verb phrase for nodes and one for clients. Here they are the same.
     let sellers_phrase = has_several_sellers
         .then(|| records.subject_and_verb(&sale_operations, ["took orders for it"; 2]));
     let claim = format!("{seller} oversold product {product} by {}", -stock);

@@ -1,4 +1,4 @@
-//! Finds final reads of a counter that do not match the sum of the additions.
+//! Explains why a counter test failed: a final read returned a value other than the sum of the additions.
 
 use super::{Anomaly, Symptom};
 use crate::check::counter::CounterAnalysis;
@@ -7,13 +7,13 @@ use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, amount};
 use crate::history::{Kind, Operation};
 
-/// The additions are shown only if the run has at most this many.
+/// An explanation lists the run's additions only if there are at most this many.
 const ADDS_MAX: usize = 4;
 
-/// The maximum number of wrong reads to examine when looking for the clearest cause.
+/// The maximum number of wrong final reads to describe. The caller then picks the read with the clearest cause.
 const READS_MAX: usize = 5;
 
-/// Returns one example of the anomaly for each wrong final read, up to `READS_MAX`.
+/// Returns an `Anomaly` for each wrong final read, up to `READS_MAX` of them.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
@@ -41,12 +41,14 @@ fn build_example<'a>(
     }
     let detail = first_impossible_read(records, wrong_read).map(|(read, limit)| {
         draft.add_operation(read, Tone::Wrong);
+        // The first verb is used if the subject is a node, and the second if it is a client.
         let reader_phrase = records.subject_and_verb(&[read], ["already returned", "had already read"]);
         let (value, read_secs) = (&read.value, read.time.as_secs_f64());
         format!(
             "{reader_phrase} {value} at {read_secs:.3} s, when the additions so far could only reach {limit}"
         )
     });
+    // For contrast, find the last correct final read on a different node.
     let correct_read = analysis.final_reads.iter().rev().find(|read| {
         let mut errors = analysis.errors.iter();
         errors.all(|error| error.index != read.index)
@@ -84,8 +86,9 @@ fn build_example<'a>(
     }
 }
 
-/// Returns the first out-of-range read before `wrong_read`, together with the bound that it violates. The valid range
-/// is determined by the additions invoked so far.
+/// Returns the first impossible read that precedes `wrong_read`, and the bound that the read violates. A read is
+/// impossible if its value is above the sum of the positive additions invoked so far, or below the sum of the negative
+/// ones.
 fn first_impossible_read<'a>(
     records: &Records<'a>,
     wrong_read: &Operation,

@@ -1,9 +1,11 @@
-//! Detects why a counter is wrong. A cause must move the sum in the direction of the error: losing a positive addition
-//! cannot explain a sum that is too high. A cause that involves messages between nodes must explain the exact value of
-//! the wrong read.
+//! Finds out why a read of a counter returned a wrong value.
 //!
-//! The error is the value of the wrong read minus the sum of the acknowledged additions. A service is one of
-//! Maelstrom's key-value stores, and an access is a read or write of a key in a service.
+//! The *error* is the value of the wrong read minus the sum of the acknowledged additions. A cause must explain the
+//! sign of the error. For example, losing a positive addition cannot explain a read that is too high. A cause that
+//! involves messages between nodes must also explain the exact value of the wrong read.
+//!
+//! A *service* is one of Maelstrom's key-value stores, and an *access* is a read or write of a key in a service. The
+//! *reading node* is the node that served the wrong read.
 
 use std::collections::BTreeMap;
 
@@ -21,6 +23,7 @@ use crate::trace::{EndpointRole, MessageRow, role, scalars};
 struct WrongCount<'a> {
     records: &'a Records<'a>,
     read: &'a Operation,
+    /// The name of the reading node.
     node: String,
     /// The value of the read minus the sum of the acknowledged additions.
     error: i128,
@@ -77,7 +80,7 @@ fn numeric_value(access: &Access) -> Option<i128> {
         .map(i128::from)
 }
 
-/// A message sent to the node that served the wrong read. `amount` is the sum of the numbers in one field of that
+/// A message to the reading node that may carry additions. `amount` is the sum of the numbers in one field of that
 /// message.
 #[derive(Clone, Copy)]
 struct Delta {
@@ -86,12 +89,12 @@ struct Delta {
 }
 
 impl WrongCount<'_> {
-    /// Returns whether losing this amount moves the sum in the direction of the error.
+    /// Returns whether losing an addition of this amount would cause an error with the observed sign.
     fn loss_fits_error(&self, amount: i128) -> bool {
         amount.signum() == -self.error.signum()
     }
 
-    /// Returns the sum of the additions that clients sent to the node of the wrong read.
+    /// Returns the sum of the additions that clients sent to the reading node.
     fn own_sum(&self) -> i128 {
         let own_adds = self
             .adds
@@ -100,9 +103,10 @@ impl WrongCount<'_> {
         own_adds.map(|add| amount(add)).sum()
     }
 
-    /// Returns whether an overwrite undid an addition. A node may legitimately overwrite its own sum. If both writes
-    /// come from the same node, the overwrite therefore counts only if each write equals the previously read value plus
-    /// a single addition.
+    /// Returns whether an overwrite undid an addition.
+    ///
+    /// A node may legitimately overwrite its own sum, so two writes from the same node must meet an extra condition.
+    /// Each write must equal the value that the node read before it, plus a single addition.
     fn loses_add(&self, overwrite: &Overwrite<'_>) -> bool {
         let change = |read: Option<&Access>, write: &Access| {
             Some(numeric_value(write)? - numeric_value(read?)?)
@@ -127,8 +131,8 @@ impl WrongCount<'_> {
                     && is_add(Some(overwrite.read), overwrite.write))
     }
 
-    /// Returns whether the written value could be a count. Not every write is a count, because nodes also write random
-    /// values to seq-kv to force a fresh read.
+    /// Returns whether the written value could be a count. Some writes store no count: a node may write a random value
+    /// to seq-kv to make its next read fresh.
     fn may_hold_count(&self, write: &Access) -> bool {
         let max_count: i128 = self.adds.iter().map(|add| amount(add).abs()).sum();
         scalars(&write.value).any(|value| {
@@ -138,6 +142,7 @@ impl WrongCount<'_> {
         })
     }
 
+    /// Detects that a restarted node replaced its count in a service with a lower count.
     fn detect_overwrite_after_restart(&self) -> Option<Cause> {
         let (records, table) = (self.records, self.records.table);
         let only_grows = self.adds.iter().all(|add| amount(add) > 0);
@@ -166,8 +171,8 @@ impl WrongCount<'_> {
             })
     }
 
-    /// Detects that a node applied an amount to a service more often than clients had added that amount. Assumes that
-    /// each write to the key is one addition.
+    /// Detects that a node wrote one addition to a service twice. The evidence is that the node changed a key by some
+    /// amount more often than its clients added that amount. Assumes that each write to a key applies one addition.
     fn detect_double_write(&self) -> Option<Cause> {
         let (records, table) = (self.records, self.records.table);
         records.accesses().iter().find_map(|accesses| {
@@ -199,8 +204,8 @@ impl WrongCount<'_> {
         })
     }
 
-    /// Returns the additions of `value` that the sender of `message` had been asked to perform before it sent the
-    /// message.
+    /// Returns the additions of amount `value` that the sender of `message` was asked to perform. Additions that were
+    /// invoked after the message was sent are not included.
     fn adds_before(
         &self,
         message: &MessageRow,
@@ -210,8 +215,8 @@ impl WrongCount<'_> {
             self.records.table.ends(message),
             to_history_time(message.sent_us),
         );
-        // Message times are whole microseconds, and a node may send a message in the same microsecond as the client's
-        // request, so compare whole microseconds and accept equal times.
+        // Message times are recorded in whole microseconds, so compare at that precision. Accept equal times, because a
+        // node may send a message in the same microsecond as the client's request.
         self.adds.iter().copied().filter(move |add| {
             amount(add) == value
                 && add.time.as_micros() <= sent_at.as_micros()
@@ -219,8 +224,7 @@ impl WrongCount<'_> {
         })
     }
 
-    /// Returns the messages that other nodes sent to the node of the wrong read, grouped by message type and field.
-    /// Each message comes with the sum of the numbers in that field.
+    /// Returns the deltas that other nodes sent to the reading node, grouped by message type and field.
     fn deltas_by_field(&self) -> BTreeMap<(usize, String), Vec<Delta>> {
         fn sum_by_path(value: &Json, path: String, sums: &mut BTreeMap<String, i128>) {
             match value {
@@ -251,7 +255,8 @@ impl WrongCount<'_> {
         deltas
     }
 
-    /// Returns whether the read equals the node's own additions plus every copy of every delta that the node received.
+    /// Returns whether the wrong read equals `own_sum` plus all deltas that had arrived. A delta that the network
+    /// duplicated counts twice.
     fn counts_every_copy(&self, deltas: &[Delta]) -> bool {
         let received_amounts = deltas.iter().map(|delta| {
             let message = &self.records.table.rows[delta.row];
@@ -262,12 +267,14 @@ impl WrongCount<'_> {
         self.own_sum() + received_amounts.sum::<i128>() == amount(self.read)
     }
 
+    /// Returns whether the delta arrived no later than the wrong read.
     fn has_arrived(&self, delta: &Delta) -> bool {
         self.records.table.rows[delta.row]
             .received_us
             .is_some_and(|at_us| to_history_time(at_us) <= self.read.time)
     }
 
+    /// Detects that the reading node received an addition twice and counted both copies.
     fn detect_double_count(&self, deltas: &[Delta]) -> Option<Cause> {
         let table = self.records.table;
         let arrived_deltas: Vec<&Delta> = deltas
@@ -291,9 +298,10 @@ impl WrongCount<'_> {
                     second,
                 });
             }
-            // Check that the sender delivered this amount more often than its clients added the amount. A message may
-            // also carry a batch of additions. The sum of a batch matches no single addition, so a repeated batch is
-            // blamed only if the acknowledgement of its first copy was dropped.
+            // The delta is a repeat if the sender delivered this amount more often than its clients added the amount.
+            //
+            // If no client added this amount, the message may carry the sum of a batch of additions. It then counts as
+            // a repeat only if the network dropped the acknowledgement of an identical earlier message.
             let add_count = self.adds_before(message, amount).count();
             let earlier_rows = arrived_deltas[..position]
                 .iter()
@@ -318,6 +326,7 @@ impl WrongCount<'_> {
         })
     }
 
+    /// Detects that the wrong read lacks additions because the network dropped the messages that carried them.
     fn detect_dropped_additions(&self, deltas: &[Delta]) -> Option<Cause> {
         let dropped_deltas = deltas.iter().filter(|delta| !self.has_arrived(delta));
         let total: i128 = self.adds.iter().map(|add| amount(add)).sum();
@@ -336,6 +345,7 @@ impl WrongCount<'_> {
         })
     }
 
+    /// Detects that the reading node counted only the additions of its own clients.
     fn detect_own_additions_only(&self) -> Option<Cause> {
         let table = self.records.table;
         let own_sum = self.own_sum();

@@ -1,4 +1,5 @@
-//! Parses the counts that the nodes of a counter workload send each other: either a single sum, or one count per node.
+//! Parses the counts in the messages between the nodes of a counter workload. A message holds either a single sum or a
+//! map with one count per node.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +8,13 @@ use serde_json::{Map, Value as Json};
 /// Describes where a message body stores the sender's counts.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Format {
-    /// The name of the field that holds the counts. If decrements are counted separately, a second name follows for
-    /// their field.
+    /// The names of the fields that hold the counts. This is either one field, or a field for increments followed by a
+    /// field for decrements.
     fields: Vec<String>,
-    /// The position of a count in its entry, if entries are arrays such as `[version, count]`. `None` if each entry is
-    /// a plain number.
+    /// In a per-node map, each value may be an array such as `[version, count]`. This is the index of the count within
+    /// such an array, or `None` if the values are plain numbers.
     column: Option<usize>,
-    /// Whether there is a count per node rather than a single sum.
+    /// Whether each field holds a map with one count per node, rather than a single sum.
     pub is_per_node: bool,
 }
 
@@ -73,6 +74,7 @@ impl Format {
         for field in &map_fields {
             formats.extend([None, Some(0), Some(1)].map(|column| format(&[field], column, true)));
         }
+        // Two maps may hold increments and decrements. Either map could be the increments, so try both orders.
         if let [a, b] = map_fields[..] {
             formats.extend([[a, b], [b, a]].map(|field_pair| format(&field_pair, None, true)));
         }
@@ -81,7 +83,8 @@ impl Format {
     }
 }
 
-/// Extracts the node name from a map key by dropping any suffix, such as an incarnation number: `n1 7` becomes `n1`.
+/// Extracts the node name from a map key by dropping any suffix, such as an incarnation number. For example, the key
+/// `n1 7` yields `n1`.
 fn node_name(name: &str) -> &str {
     let end = name.find(|c: char| !c.is_alphanumeric());
     &name[..end.unwrap_or(name.len())]

@@ -1,7 +1,8 @@
 //! Reconstructs how a node handled an operation: where it forwarded the request, and which servers it waited for.
 //!
-//! A server is a node or a key-value service. A row is the index of a message in the message table. An `Execution`
-//! records on which node and when an operation was executed.
+//! A *server* is a node or a key-value service. The `MessageTable` lists all messages of a run in the order in which
+//! they were sent, and a `Row` is an index into that table. A request's `answer` is the row of its reply. An
+//! `Execution` records where and when an operation was executed.
 
 use serde_json::Value as Json;
 
@@ -11,8 +12,9 @@ use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// Detects a node that forwarded `value` to another server, and then told the client that the write of `value` had
-/// definitely failed. The forwarded message must have arrived, and must not have been answered with an error.
+/// Detects a premature error: a node forwarded a write of `value` to another server, but then told the client that the
+/// write had definitely failed. The error counts as premature only if that server received the write and did not reject
+/// it.
 pub(super) fn detect_premature_error(
     records: &Records<'_>,
     operation: &Operation,
@@ -38,8 +40,8 @@ pub(super) fn detect_premature_error(
     })
 }
 
-/// Returns the execution of an operation if the executing node replied from its local state. Returns `None` if that
-/// node waited for another server.
+/// Returns the operation's execution if the executing node replied from its local state alone. Returns `None` if that
+/// node first exchanged messages with another server.
 pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
     let execution = last_hop(records, operation)?;
     let request = execution
@@ -61,7 +63,8 @@ pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> O
     (!has_waited).then_some(execution)
 }
 
-/// Follows an operation through any forwarded requests, and returns its execution on the last node.
+/// Returns where and when an operation was executed. If its request was forwarded, the executing node is the last node
+/// in the chain.
 pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
     let table = records.table;
     let mut request = records.request_row(operation)?;
@@ -80,14 +83,15 @@ pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<E
     })
 }
 
-/// Returns the message that forwarded `request`. A request counts as forwarded if the node sent it to exactly one other
-/// node and then relayed that node's reply.
+/// Returns the forwarded copy of `request`, if there is one. A request counts as forwarded if its receiver sent a copy
+/// to exactly one other node, and then relayed that node's reply.
 fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
     let reply_row = table.rows[request].answer?;
     let (request_values, reply_values) = (scalars(table, request), scalars(table, reply_row));
     let kind = table.rows[request].kind;
     let copies = rows_sent_while_handling(table, request, reply_row).filter(|&row| {
         let (message, data) = (&table.rows[row], scalars(table, row));
+        // A copy either has the request's message type, or names that type in its body.
         let has_type = message.kind == kind || data.contains(&table.kinds[kind].as_str().into());
         has_type
             && role(table.ends(message)[1]) == EndpointRole::Node
@@ -110,7 +114,7 @@ fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
     })
 }
 
-/// Returns the messages that a node sent to other servers between receiving a request and answering it.
+/// Returns the messages that a node sent to other servers between receiving `request` and sending the reply.
 fn rows_sent_while_handling(
     table: &MessageTable,
     request: Row,
@@ -125,7 +129,7 @@ fn rows_sent_while_handling(
     })
 }
 
-/// Returns the numbers and strings anywhere in a message's data.
+/// Returns all numbers and strings in a message's body, except for protocol fields such as `type` and `msg_id`.
 fn scalars(table: &MessageTable, row: Row) -> Vec<Json> {
     crate::trace::scalars(&Json::Object(table.data(&table.rows[row])))
         .cloned()

@@ -1,4 +1,5 @@
-//! Detects flawed ID generation schemes that explain a duplicate ID.
+//! Explains a duplicate ID by recognizing a flaw in how the nodes generate IDs. Each `detect_` function looks for one
+//! cause, and returns `None` if that cause does not fit the run.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -9,22 +10,22 @@ use crate::explanation::cause::Cause;
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// IDs count as timestamps if their offset from the clock varies by less than `1 / CLOCK_PRECISION` of the run's
-/// duration.
+/// Timestamp IDs keep pace with the clock, so the offset between an ID and the time of its reply is nearly constant.
+/// The offset may vary by a fraction of the run's duration, and this number is the denominator of that fraction.
 const CLOCK_PRECISION: i128 = 8;
 
-/// The years 2001 to 2100, in nanoseconds since the Unix epoch. Timestamps must lie in this range. A counter can also
-/// keep pace with a clock if requests arrive at the right rate, but its values are not plausible dates.
+/// The years 2001 to 2100, in nanoseconds since the Unix epoch. IDs count as timestamps only if they lie in this range.
+/// This rules out a counter that keeps pace with the clock only because requests arrive at a steady rate.
 const PLAUSIBLE_TIMESTAMPS: Range<i128> = 978_307_200_000_000_000..4_102_444_800_000_000_000;
 
-/// Two nodes count as generating the same sequence if this many of their first IDs match. A shorter prefix may match by
-/// chance.
+/// Two nodes count as generating the same sequence of IDs if the sequences share a prefix of this length. A shorter
+/// prefix could match by chance.
 const COMMON_PREFIX_MIN: usize = 3;
 
-/// The magnitude above which a double cannot represent every integer.
+/// Above this magnitude, a double cannot represent every integer. IDs of at least this magnitude count as *large*.
 const EXACT_INTEGER_MAX: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 
-/// The time units in which a timestamp may be expressed, each with its length in nanoseconds.
+/// The possible units of a timestamp, as `(nanoseconds per unit, name)`.
 const UNITS: [(i128, &str); 4] = [
     (1_000_000_000, "seconds"),
     (1_000_000, "milliseconds"),
@@ -36,7 +37,7 @@ fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operati
     records.history.clients().filter(|op| op.kind == Kind::Ok)
 }
 
-/// Checks whether all IDs are wall-clock timestamps.
+/// Detects that all IDs are wall-clock timestamps.
 pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
     let ids = ok_completions(records).map(|op| {
         let id = op
@@ -46,6 +47,7 @@ pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
             .or_else(|| op.value.as_str()?.parse::<i64>().ok().map(i128::from));
         Some((id?, op.time.as_nanos() as i128))
     });
+    // Each pair is `(ID, reply time in nanoseconds)`.
     let ids: Vec<(i128, i128)> = ids.collect::<Option<_>>()?;
     let run_nanos = ids.last()?.1 - ids.first()?.1;
     let (_, unit) = UNITS.into_iter().find(|(unit_nanos, _)| {
@@ -57,9 +59,9 @@ pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
     Some(Cause::TimestampIds { unit })
 }
 
-/// Checks whether the duplicate was caused by rounding to a double. The duplicate ID must exceed the precision of a
-/// double, and every large ID must look like a double as printed by Go or JavaScript: the fewest significant digits
-/// that identify the double, followed by zeros.
+/// Detects that distinct IDs became equal because they were rounded to doubles. The duplicate ID must be large, and
+/// every large ID must look like a double that Go or JavaScript printed. These languages print as few significant
+/// digits as possible, and pad the number with zeros.
 pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
     let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
     as_large_number(&records.ok_completion(duplicate)?.value)?;
@@ -71,13 +73,13 @@ pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> O
         !id.is_integer()
             || as_large_number(id).is_some_and(|double| id.words() == double.to_string())
     };
-    // Require several distinct large IDs. A single one may be a constant that only happens to look rounded.
+    // Require at least two distinct large IDs. A single large ID may be a constant that happens to look rounded.
     (ids.len() > 1 && ids.iter().all(is_double)).then_some(Cause::RoundedIds)
 }
 
-/// Checks whether one node handled both `operations`, which returned the same ID, and was killed in between. It does
-/// not matter whether the node consulted other servers after the restart, since it evidently did not recover enough
-/// state.
+/// Detects that a node forgot its earlier IDs in a restart. The two `operations` returned the same ID. The same node
+/// must have handled both, and must have been killed between them. The node may have contacted other servers after the
+/// restart, but the duplicate shows that it did not recover enough state.
 pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
     let [first, second] = operations.map(|operation| match last_hop(records, operation) {
         Some(execution) => Some(execution.node),
@@ -92,7 +94,8 @@ pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2])
     Some(Cause::Killed { kill, node })
 }
 
-/// Checks whether the nodes of the two operations started with the same sequence of IDs.
+/// Detects that the two `operations` ran on different nodes, and that both nodes began by generating the same sequence
+/// of IDs.
 pub(super) fn detect_same_sequence(
     records: &Records<'_>,
     operations: [&Operation; 2],
@@ -124,6 +127,7 @@ mod tests {
         for (other, cause) in [
             ("7300000000000001000", Some("rounded-ids")),
             ("7300000000000001001", None),
+            // This ID is small, so the history has only one distinct large ID. That is not enough evidence.
             ("5", None),
         ] {
             let history: String = ["7300000000000000000", "7300000000000000000", other]

@@ -1,8 +1,11 @@
-//! Finds the first message that a counter node merged incorrectly.
+//! Finds the first message that a node merged incorrectly in a counter workload.
 //!
-//! A node merges a received count into its own by some rule, such as taking the maximum. That rule is not visible in
-//! the messages. This module therefore replays the recorded messages under each common rule, and accepts a rule only if
-//! it explains the value of every read in the run.
+//! When a node receives a count, it merges that count into its own count by some rule, such as taking the maximum. The
+//! messages do not reveal the rule. This module therefore replays the recorded messages under each common rule, and
+//! accepts a rule only if it explains the value of every read in the run.
+//!
+//! A node keeps either a single count or one count per node. In both cases, the node's *sum* is its view of the whole
+//! counter.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,29 +17,29 @@ use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// The number of messages to search for fields that hold counts.
+/// How many messages are inspected to guess which fields hold the counts.
 const SAMPLED_MESSAGES: usize = 40;
 /// The maximum number of message formats to try. A format specifies which fields of a message hold the counts.
 const FORMATS_MAX: usize = 12;
 
-/// The number of the sender's most recent states that are searched for the count in a message. The latest state is not
-/// enough, because the sender's count may change between the creation of a message and its recording.
+/// The sum in a message is compared with this many of the sender's most recent states. The latest state alone is not
+/// enough, because the sender's sum may change before Eddy records the message as sent.
 const SEARCHED_STATES_MAX: usize = 4;
 
-/// A field is assumed to hold the sender's sum if fewer than 1 in `MESSAGES_PER_MISMATCH` messages have a different
-/// value in that field.
+/// A *mismatch* is a message whose sum matches none of the sender's recent states. A format is accepted only if fewer
+/// than 1 in this many messages are mismatches.
 const MESSAGES_PER_MISMATCH: usize = 10;
 
-/// Finds the first merge that left a node with a wrong count. Returns `None` if no rule explains the run, or if the
-/// rules that do explain it disagree about that merge.
+/// Finds the first merge that left a node with a wrong sum. Returns `None` if no rule explains the run. Also returns
+/// `None` if several rules explain the run but disagree about the first wrong merge.
 pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
     let trace = CounterTrace::new(records);
     let mut merges: Vec<Merge> = Vec::new();
     for format in trace.candidate_formats() {
         for rule in [MergeRule::Max, MergeRule::Add, MergeRule::Replace] {
             for keeps_own_entry in [false, true] {
-                // `keeps_own_entry` means that a node ignores received values for its own entry. It applies only to
-                // formats with one entry per node.
+                // With `keeps_own_entry`, a node never lets a message change the count of its own additions. That
+                // option makes sense only for formats with one count per node.
                 if !keeps_own_entry || format.is_per_node {
                     merges.extend(replay_with_rule(&trace, &format, rule, keeps_own_entry));
                 }
@@ -51,6 +54,7 @@ pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
     {
         return None;
     }
+    // Name a rule only if all replays that explain the run agree on it.
     if merges
         .iter()
         .any(|other| (other.rule, other.is_per_node) != (first_merge.rule, first_merge.is_per_node))
@@ -70,7 +74,7 @@ impl MergeRule {
     }
 }
 
-/// An event that may change a node's count.
+/// An event that the replay processes: a client's addition, or the sending or receipt of a message between nodes.
 #[derive(Clone, Copy)]
 enum CountEvent {
     Added(i128),
@@ -89,12 +93,12 @@ struct Read {
 /// The events of a run that affect or reveal the nodes' counts.
 struct CounterTrace<'a> {
     table: &'a MessageTable,
-    /// The time, the message row and the kind of each event, sorted by time and row.
+    /// The events, in chronological order. Each has its time in microseconds, its row in `table`, and its kind.
     events: Vec<(i64, usize, CountEvent)>,
     reads: Vec<Read>,
-    /// The additions of each node, in order of arrival.
+    /// For each node, the `add` operations that it received and their deltas, in order of arrival.
     adds: BTreeMap<usize, Vec<(&'a Operation, i128)>>,
-    /// The fields of each message between nodes, keyed by its row in the message table.
+    /// The bodies of the messages between nodes, keyed by their row in `table`.
     bodies: BTreeMap<usize, Map<String, Json>>,
 }
 
@@ -177,11 +181,11 @@ impl<'a> CounterTrace<'a> {
     }
 }
 
-/// For each node, the number of its additions that are included in a count. Nodes send their entire count, so the
-/// included additions are always a prefix of the node's additions.
+/// Identifies the additions that a sum includes. An entry `(node, n)` stands for the first `n` additions that `node`
+/// received from clients. A prefix is enough, because nodes always send their entire count.
 type IncludedAdds = BTreeMap<usize, usize>;
 
-/// A node's counts from time `since_us` until its next state.
+/// A node's counts, from time `since_us` until the node's next state begins.
 #[derive(Clone, Default)]
 struct State {
     since_us: i64,
@@ -189,8 +193,9 @@ struct State {
     included: IncludedAdds,
 }
 
-/// Replays a run under the assumption that nodes merge by `rule`. With `keeps_own_entry`, a node ignores received
-/// values for its own entry. Returns the first wrong merge, provided that the rule explains every read.
+/// Replays a run under the assumption that nodes merge by `rule`. With `keeps_own_entry`, a node never lets a message
+/// change the count of its own additions. Returns the first wrong merge, or `None` if there is none or if the rule does
+/// not explain every read.
 fn replay_with_rule(
     trace: &CounterTrace<'_>,
     format: &Format,
@@ -199,10 +204,10 @@ fn replay_with_rule(
 ) -> Option<Merge> {
     let table = trace.table;
     // `states` holds each node's states in chronological order. `in_flight` maps the row of each undelivered message to
-    // the additions that are included in the message's count.
+    // the additions that its sum includes.
     let mut states: BTreeMap<usize, Vec<State>> = BTreeMap::new();
     let mut in_flight: BTreeMap<usize, IncludedAdds> = BTreeMap::new();
-    // The number of messages, and the number of messages whose value is not the sender's count.
+    // `mismatch_count` counts the messages whose sum matches none of the sender's recent states.
     let (mut message_count, mut mismatch_count, mut wrong_merge) = (0, 0, None);
     for &(at_us, row, event) in &trace.events {
         let message = &table.rows[row];
@@ -211,6 +216,7 @@ fn replay_with_rule(
         let mut state = last_state.cloned().unwrap_or_default();
         match (event, counts) {
             (CountEvent::Added(delta), _) => {
+                // A count is keyed by `(is_decrement, node name)`. The name is empty if there is only a single count.
                 let name = Some(&table.endpoints[message.dest]).filter(|_| format.is_per_node);
                 let is_decrement = delta < 0 && format.has_decrements();
                 let key = (is_decrement, name.cloned().unwrap_or_default());
@@ -270,14 +276,15 @@ fn replay_with_rule(
     }
     let is_explained = |read: &Read| {
         let states = states.get(&read.node).map_or(&[][..], Vec::as_slice);
-        // A message that arrived at the same time as the read may have been handled after it.
+        // If a message and the read arrived at the same time, the node may have handled the read first. So start with
+        // the last state that began strictly before the read arrived.
         let first = states.partition_point(|state| state.since_us < read.arrived_us);
         let end = states.partition_point(|state| state.since_us <= read.replied_us);
         let mut values = states[first.saturating_sub(1)..end].iter();
         values.any(|state| sum(&state.counts) == read.value) || first == 0 && read.value == 0
     };
-    // Reject this format if the messages carry individual additions (deltas) rather than sums. A node's first delta
-    // equals its sum, but later deltas count as mismatches.
+    // Reject this format if the messages carry individual additions (deltas) rather than sums. Such messages cause many
+    // mismatches, because only a node's first delta equals its sum.
     let are_sums = mismatch_count * MESSAGES_PER_MISMATCH < message_count;
     wrong_merge.filter(|_| are_sums && trace.reads.iter().all(is_explained))
 }
@@ -287,8 +294,8 @@ mod tests {
     use crate::explanation::tests::explain_run;
     use crate::workload::GCounter;
 
-    /// Returns the headline of a run in which `n0` adds 3, `n1` adds 4, `n0` sends `message` to `n1`, and `n1` returns
-    /// `read`.
+    /// Explains a small run, and returns the explanation's headline. In the run, `n0` adds 3 and `n1` adds 4. Then `n0`
+    /// sends `n1` a message with the fields in `message`. Finally, a client reads the value `read` from `n1`.
     fn headline(message: &str, read: i64) -> String {
         let history = format!(
             "0 invoke add 3\n0 ok add 3\n1 invoke add 4\n1 ok add 4\n\
@@ -298,6 +305,7 @@ mod tests {
         let answer = format!(
             r#"[41000,5,"n1","c1",null,{{"type":"read_ok","value":{read},"in_reply_to":2}}]"#
         );
+        // A sent message is `[time, ID, sender, receiver, operation index, body]`, and its delivery is `[time, ID]`.
         let log = [
             r#"[100,1,"c0","n0",0,{"type":"add","delta":3,"msg_id":1}]"#,
             "[100,1]",

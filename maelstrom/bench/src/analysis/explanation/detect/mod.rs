@@ -1,5 +1,5 @@
-//! Detects the causes of anomalies. Each detector examines the records of a run, and returns a [`Cause`] that could
-//! have produced the observed symptom.
+//! Detects the causes of anomalies. A *symptom* is something that went wrong in a history, such as a missing set
+//! element. A *detector* searches the records of a run for a [`Cause`] that could explain a symptom.
 
 mod counter;
 mod counts;
@@ -17,12 +17,13 @@ use super::records::Records;
 use crate::net::Fate;
 use crate::values::{ValueFields, ValueKind, element};
 
-/// The maximum number of dropped messages, and of faults, that are tested one by one in replays. A run that has been
-/// shrunk to a minimal failing case typically stays within this limit.
+/// The maximum number of replay candidates of each kind. A *replay candidate* is a dropped message or a fault that may
+/// have caused the anomaly. Each candidate is tested by replaying the run without that drop or fault. A failing run
+/// that has been minimized typically stays within this limit.
 const REPLAY_CANDIDATES_MAX: usize = 2;
 
-/// Returns the possible causes, most specific first, each with the index of the example that it explains. `examples`
-/// are instances of the run's anomaly, and must not be empty.
+/// Returns the possible causes of an anomaly, most specific first. `examples` lists instances of the anomaly, and must
+/// not be empty. Each cause is paired with the index of the example that it explains.
 pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, usize)> {
     let symptoms = examples.iter().flat_map(|example| &example.symptoms);
     let missing_elements = symptoms.filter_map(|symptom| match symptom {
@@ -30,8 +31,9 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
         _ => None,
     });
     let missing_elements: Vec<String> = missing_elements.collect();
-    // Find the message fields that carry set elements (`fields`) and the first wrong merge of a counter (`merge`). Each
-    // search is a pass over all messages, so it runs once for all examples.
+    // For a set, `fields` identifies the message fields that carry elements. For a counter, `merge` is the first
+    // incorrect merge of two counter states. Finding either one takes a pass over all messages, so do it once here
+    // instead of once per example.
     let find_fields = || {
         ValueFields::learn(
             records.history,
@@ -144,9 +146,11 @@ fn run_detectors(
     }
 }
 
-/// Returns the dropped messages and faults that are worth testing by replay. If the run has more than
-/// `REPLAY_CANDIDATES_MAX` faults, only those that were active during the anomaly are considered. If the drops or the
-/// faults still exceed that limit, none of that kind are returned.
+/// Returns the dropped messages and the faults that are worth testing by replay.
+///
+/// If the run has more than `REPLAY_CANDIDATES_MAX` faults, only the faults that were active during the anomaly are
+/// considered. If that still leaves too many faults, no fault is returned. Likewise, no dropped message is returned if
+/// there are too many of them.
 fn replay_candidates(
     records: &Records<'_>,
     anomaly: &Anomaly<'_>,

@@ -1,5 +1,8 @@
-//! Detects polls of a Kafka-style log that start at the wrong offset, skip an offset, or are out of order. The
-//! requested offsets appear only in the clients' request messages, not in the history.
+//! Detects faulty polls of a Kafka-style log. A faulty poll starts at the wrong offset, skips an offset, or returns
+//! messages out of order.
+//!
+//! The history does not record which offsets a poll requested, so this module reads them from the clients' request
+//! messages.
 
 use std::collections::BTreeSet;
 
@@ -8,16 +11,17 @@ use crate::explanation::anomaly::{LogView, keys};
 use crate::explanation::cause::{Cause, PollOrder, PollStart};
 use crate::explanation::records::Records;
 
-/// The minimum number of skipped log entries needed to conclude that a node always skips the requested offset. A single
-/// entry may simply have been lost.
+/// Polls must skip at least this many distinct messages before the detector concludes that they always skip the
+/// requested offset. A single missing message may simply have been lost.
 const SKIPPED_MIN: usize = 2;
 
 /// The maximum number of keys whose polls are compared. Each key requires a pass over the history.
 const KEYS_MAX: usize = 10;
 
-/// Runs the detectors on the polls of `key`. `proof` holds the history indices of the operations that prove the
-/// anomaly.
+/// Runs the detectors on the polls of `key`. Returns one element per detector, which is `None` if that detector found
+/// no cause. `proof` holds the history indices of the operations that prove the anomaly.
 pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec<Option<Cause>> {
+    // Each view holds the messages that one operation sent to `key` or polled from it.
     let views = LogView::all_for_key(records, key);
     let (sends, polls): (Vec<&LogView<'_>>, Vec<&LogView<'_>>) =
         views.iter().partition(|view| view.is_send);
@@ -28,6 +32,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
         if poll.first < poll.requested {
             return Some(Cause::PollFromWrongOffset { poll });
         }
+        // Find the send of a message that the poll skipped. `poll.first` is the first offset that the poll returned.
         let send = sends
             .iter()
             .find(|send| (poll.requested..poll.first).contains(&send.offset_range().0))?;
@@ -40,8 +45,9 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
                 send: send.operation.index,
             });
         }
-        // If an earlier poll on this node returned the skipped message, the node had the message and started at the
-        // wrong offset. That does not follow if the node has been killed since, because it may have lost the message.
+        // If an earlier poll on this node returned the skipped message, then the node had the message, and this poll
+        // started at the wrong offset. The exception is a node that was killed between the two polls, because it may
+        // have lost the message.
         let earlier_poll = polls.iter().rfind(|other| {
             other.operation.index < poll_invocation_index
                 && records.node(other.operation) == node
@@ -60,7 +66,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
     ]
 }
 
-/// Returns the requested offset and the first returned offset of each poll of `key`.
+/// Returns two offsets for each poll of `key`: the offset that it requested, and the first offset that it returned.
 fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec<PollStart> {
     let start = |poll: &LogView<'_>| {
         let request = records
@@ -80,9 +86,11 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
         .collect()
 }
 
-/// Checks whether all polls, of this key and of others, skip the message at the requested offset.
+/// Detects that polls always skip the message at the requested offset. This examines the polls of other keys as well as
+/// those of `key`.
 fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
     let other_keys = keys(records).into_iter().filter(|other| *other != key);
+    // Consider a poll only if some message was sent at the offset that the poll requested.
     let starts_at_existing_offsets = |key: &Value| {
         let views = LogView::all_for_key(records, key);
         let mut starts = poll_starts(records, key, &views);
@@ -134,9 +142,10 @@ fn detect_out_of_order_poll(polls: &[&LogView<'_>], proof: &[usize]) -> Option<C
     })
 }
 
-/// Finds a gap in a poll at an offset whose send was still in progress. Reports the gap only if every gap in the key's
-/// polls is at an in-flight send. If there are other gaps, a different bug is skipping offsets, and may have hit the
-/// in-flight send by chance.
+/// Detects a poll that skipped a message whose send was still in flight.
+///
+/// Returns `None` if any poll also skipped a message whose send had already completed. In that case a different bug is
+/// skipping messages, and it may have hit the in-flight message by chance.
 fn detect_skipped_in_flight_send(
     records: &Records<'_>,
     sends: &[&LogView<'_>],

@@ -1,8 +1,11 @@
-//! Detects why an operation did not see the effect of another operation.
+//! Finds out why one operation did not see the effect of another. Each *detector* (a `detect_*` function) looks for one
+//! particular cause, and returns `None` if that cause does not apply.
 //!
-//! The node that a client contacted may only have forwarded the request, so every detector here starts from the node
-//! that executed the operation. If that node consulted other servers, its reply need not reflect its local state, so
-//! the detectors that blame its local state report nothing.
+//! A node may forward a client's request, so the detectors examine the node that actually executed the operation. Some
+//! detectors blame that node's local state. They apply only if the node replied without consulting another server,
+//! which is the case if `local_execution` returns `Some`.
+//!
+//! The input includes a table of all messages in the run. A *row* is the index of a message in that table.
 
 use super::handling::{last_hop, local_execution};
 use crate::edn::Value;
@@ -13,8 +16,8 @@ use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
 use crate::values::{ValueFields, ValueKind, entry};
 
-/// Runs the detectors for a write that a later operation did not see. A detector that finds no cause contributes
-/// `None`.
+/// Runs the detectors for a missed write, and returns the result of each detector. `missed_write.first` is the write,
+/// and `missed_write.second` is the operation that should have seen it.
 pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Vec<Option<Cause>> {
     let operations = [missed_write.first, missed_write.second];
     let mut causes = vec![
@@ -57,7 +60,8 @@ pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Ve
     causes
 }
 
-/// Detects why a poll omitted a log entry: the polled node either never received the entry or lost it.
+/// Runs the detectors for a Kafka message that a poll should have returned but did not. The polled node either never
+/// received the message or lost it.
 pub(super) fn unpolled_message_causes(
     records: &Records<'_>,
     missed_write: MissedWrite<'_>,
@@ -79,6 +83,7 @@ pub(super) fn unpolled_message_causes(
     ]
 }
 
+/// Detects a split brain: the two operations were executed independently, by nodes on opposite sides of a partition.
 pub(super) fn detect_split_brain(
     records: &Records<'_>,
     operations: [&Operation; 2],
@@ -87,7 +92,7 @@ pub(super) fn detect_split_brain(
         local_execution(records, operations[0])?,
         local_execution(records, operations[1])?,
     ];
-    // A read changes nothing, so it cannot conflict with another operation.
+    // A split brain requires two conflicting updates, and a read updates nothing.
     if operations.iter().any(|operation| operation.f == "read") {
         return None;
     }
@@ -103,8 +108,8 @@ pub(super) fn detect_split_brain(
     })
 }
 
-/// Checks whether one node handled the first operation, was killed, and then executed the second operation without
-/// consulting another server.
+/// Detects that a node executed `first`, was killed, and after its restart executed `second` without consulting another
+/// server.
 pub(super) fn detect_kill(
     records: &Records<'_>,
     [first, second]: [&Operation; 2],
@@ -125,6 +130,7 @@ pub(super) fn detect_kill(
     Some(Cause::Killed { kill, node })
 }
 
+/// Detects that the operations went to different nodes, and that the servers never exchanged any messages.
 fn detect_no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Option<Cause> {
     let table = records.table;
     let has_no_server_messages =
@@ -133,8 +139,11 @@ fn detect_no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -
         .then_some(Cause::NoMessages)
 }
 
-/// Finds a late or dropped message with the new value, or a message that restored the old value. `writer` tells where
-/// and when the write was executed, and `execution` does the same for the operation that missed the write.
+/// Detects one of two causes: the message that carried the new value was late or dropped, or a later message restored
+/// the old value.
+///
+/// `writer` says where and when the write was executed. `execution` says where and when the operation that missed the
+/// write was executed.
 fn detect_update_in_transit(
     records: &Records<'_>,
     missed_write: MissedWrite<'_>,
@@ -183,7 +192,7 @@ fn detect_update_in_transit(
         });
     };
     // Look for a later message that restored the old value. Ignore messages that contain both values, such as a log or
-    // a batch, since they may list the values in the correct order.
+    // a batch, because such a message may list the old value before the new one.
     let message = *rows_with_old_value.iter().rfind(|row| {
         arrival_time(row).is_some_and(|at| updated_at < at && at < execution.replied_at)
             && !rows_with_new_value.contains(row)
@@ -195,8 +204,8 @@ fn detect_update_in_transit(
     })
 }
 
-/// Checks whether two nodes received two elements in opposite orders, and each node returns the elements in its own
-/// arrival order.
+/// Detects that two nodes received the elements `x` and `y` in opposite orders, which explains why their `reads`
+/// disagree about the order.
 pub(super) fn detect_crossed_updates(
     records: &Records<'_>,
     key: &Value,
@@ -205,6 +214,7 @@ pub(super) fn detect_crossed_updates(
 ) -> Option<Cause> {
     let entries = [entry(key, x)?, entry(key, y)?];
     let fields = ValueFields::learn(records.history, records.table, ValueKind::Entries, &entries)?;
+    // A value's *spread* records when the value first reached each node.
     let [spread_x, spread_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
     let nodes = [
         local_execution(records, reads[0])?.node,

@@ -1,4 +1,8 @@
-//! Detects causes that involve the key-value services: lost updates, ignored errors and stale reads.
+//! Detects causes that involve the key-value services: lost updates, ignored errors and stale reads. Each `detect_*`
+//! function returns the cause of an anomaly, or `None` if its cause does not apply.
+//!
+//! An `Access` is a completed read or write that a node sent to a service. `records.accesses()` returns one list of
+//! accesses per key. An access's `request` and `reply` are indices into the table of all messages.
 
 use serde_json::Value as Json;
 
@@ -9,8 +13,8 @@ use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role, scalars};
 
-/// Returns the read that the same node completed just before it sent `access`. Returns `None` if the node's previous
-/// access was not a read.
+/// Returns the read that the same node completed immediately before it sent `access`. Returns `None` if that node's
+/// previous access was a write, or if there was no previous access.
 fn read_before<'x>(
     table: &MessageTable,
     earlier_accesses: &'x [Access],
@@ -24,18 +28,20 @@ fn read_before<'x>(
     previous.filter(|previous| previous.is_read)
 }
 
-/// A write that overwrote an earlier write, which the writing node had not seen.
+/// A lost update. A node read a key and then wrote to it, and so overwrote another write that the read had missed.
 pub(super) struct Overwrite<'a> {
-    /// The read that preceded the lost write, if any.
+    /// The read on which `lost_write` was based, if any.
     pub base_read: Option<&'a Access>,
+    /// The write that was overwritten.
     pub lost_write: &'a Access,
-    /// The read that returned an outdated value, and the write that was based on that read.
+    /// The read that did not see `lost_write`.
     pub read: &'a Access,
+    /// The write that was based on `read` and overwrote `lost_write`.
     pub write: &'a Access,
 }
 
 impl Overwrite<'_> {
-    /// Returns whether one of the two writes belongs to `a` and the other to `b`.
+    /// Returns whether `a` and `b` are the two client operations that caused `lost_write` and `write`, in either order.
     pub fn involves_both(&self, records: &Records<'_>, [a, b]: [&Operation; 2]) -> bool {
         let belong_to =
             |a, b| self.lost_write.belongs_to(records, a) && self.write.belongs_to(records, b);
@@ -55,13 +61,15 @@ impl Overwrite<'_> {
                 .filter(|value| **value == element)
                 .count()
         };
+        // If the written value is the element itself, the key does not hold a collection.
         let was_added_by_operation =
             self.lost_write.belongs_to(records, operation) && self.lost_write.value != element;
         was_added_by_operation && count(self.lost_write) > count(self.write)
     }
 }
 
-/// Finds the clearest overwrite for which `is_relevant` returns `true`.
+/// Detects a lost update. Considers only the overwrites that satisfy `is_relevant`, and reports the one that is easiest
+/// to understand.
 pub(super) fn detect_lost_update(
     records: &Records<'_>,
     is_relevant: impl Fn(&Overwrite<'_>) -> bool,
@@ -75,6 +83,7 @@ pub(super) fn detect_lost_update(
                 is_blind.then(|| earlier_accesses.iter().rfind(|access| !access.is_read))??;
             let read = read_before(table, earlier_accesses, write)?;
             let base_read = read_before(table, earlier_accesses, lost_write);
+            // This is `Some` if the two writes were based on separate reads that returned the same value.
             let equal_read = base_read.filter(|base_read| {
                 base_read.value == read.value && base_read.request != read.request
             });
@@ -111,8 +120,8 @@ pub(super) fn detect_lost_update(
     })
 }
 
-/// Checks whether a node executed a client's compare-and-set as a plain write, while the service held a value other
-/// than the expected one.
+/// Detects that a node implemented a client's compare-and-set with an unconditional write, and overwrote a value that
+/// the client did not expect. `arguments` is `[key, from, to]`.
 pub(super) fn detect_unchecked_write(
     records: &Records<'_>,
     cas: &Operation,
@@ -148,8 +157,8 @@ pub(super) fn detect_unchecked_write(
     })
 }
 
-/// Checks whether a node acknowledged a write although a service had rejected the node's compare-and-set. Reports no
-/// cause if the node did anything else that could have stored the write.
+/// Detects that a node acknowledged a client's write although a service had rejected the node's attempt to store it.
+/// Returns `None` if the node did anything else that could have stored the write.
 pub(super) fn detect_ignored_refusal(
     records: &Records<'_>,
     operation: &Operation,
@@ -181,8 +190,8 @@ pub(super) fn detect_ignored_refusal(
     })
 }
 
-/// Checks whether a node's last access to a key during `operation` was a stale read. If `element` is given, it must
-/// occur in the newer value but not in the stale one.
+/// Detects that a node's last access to some key during `operation` was a stale read: the read missed the latest write
+/// to that key. If `element` is given, it must occur in the value of that write, but not in the value that was read.
 pub(super) fn detect_stale_read(
     records: &Records<'_>,
     operation: &Operation,

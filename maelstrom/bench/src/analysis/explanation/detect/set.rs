@@ -1,4 +1,4 @@
-//! Detects why an element of a set is missing from a node, by tracing the messages that carried the element.
+//! Finds out why a node lacks an element of a set. The analysis traces the messages that carried the element.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,9 +14,12 @@ use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 use crate::values::{ValueFields, element};
 
-/// Returns whether the messages explain how each node got the elements in its last read. `fields` identifies the
-/// message fields that carry elements, and only the elements that it traced are checked. If the result is `false`,
-/// elements also travel in a form that Eddy cannot parse, such as ranges, and the absence of a message proves nothing.
+/// Returns whether the recorded messages account for each node's last read. They do if they show the node receiving
+/// every element in that read. `fields` identifies the message fields that carry elements. Only the elements in
+/// `fields.traced_values()` are checked.
+///
+/// If the result is `false`, the nodes also send elements in a form that Eddy cannot parse, such as ranges. An element
+/// may then have reached a node even though no message appears to carry it.
 pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) -> bool {
     let mut seen_nodes = BTreeSet::new();
     let reads = records
@@ -50,7 +53,8 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
         })
 }
 
-/// Traces the messages that carry the missing element, and returns the reason why the node lacks the element.
+/// Traces the messages that carry the missing element, and returns the reason why the node lacks the element. Returns
+/// `None` if the element cannot be traced.
 pub(super) fn find_cause(
     records: &Records<'_>,
     fields: &ValueFields<'_>,
@@ -82,7 +86,7 @@ pub(super) fn find_cause(
     }
 }
 
-/// Returns the reason why a read lacks an element that did reach the node.
+/// Returns the reason why a read lacks an element, even though the element reached the node.
 fn find_cause_after_arrival(
     records: &Records<'_>,
     missing: MissingElement<'_>,
@@ -102,8 +106,8 @@ fn find_cause_after_arrival(
         .iter()
         .find(|set_read| set_read.has_element && set_read.read.time < read_at)
         .map(|set_read| set_read.read.time);
-    // The element vanished between the last read that contains it and the following read, so only a kill between those
-    // reads can be the cause.
+    // The node certainly had the element at `last_held_at`: the time when the element arrived or was last read,
+    // whichever is later. A kill can be the cause only if it happened between that time and the next read.
     let last_held_at = last_seen_at.unwrap_or(received_at).max(received_at);
     let next_read = node_reads
         .iter()
@@ -129,8 +133,9 @@ fn find_cause_after_arrival(
     }
 }
 
-/// Finds a neighbor of `node` whose reads contain the element. Prefers a node that exchanged messages with `node`.
-/// Adjacency in the topology is only a fallback, because nodes may ignore the topology.
+/// Returns a `NotForwarded` cause if a neighbor of `node` returned the element in a read. A neighbor is a node that
+/// either exchanged messages with `node` or is adjacent to it in the topology. Neighbors that exchanged messages are
+/// preferred, because a program may ignore the topology.
 fn find_non_forwarding_neighbor(
     table: &MessageTable,
     spread: &Spread<'_>,
@@ -172,9 +177,11 @@ fn find_non_forwarding_neighbor(
     causes.min()
 }
 
-/// Finds a received message whose set replaced the node's own set. Before that message, the node had returned or sent
-/// `element`. Afterward, the node has only the message's elements and later client additions. A node that computed the
-/// union would still have its older elements too.
+/// Finds a message whose contents overwrote the set of `node`. A correct node would have computed the union of the two
+/// sets.
+///
+/// Two observations identify such a message. Before the message arrived, the node had `element`, as a read or a sent
+/// message shows. Afterward, the node has only the elements from the message, plus any that clients added later.
 fn find_replacing_message(
     records: &Records<'_>,
     element: &Value,
@@ -239,7 +246,7 @@ fn find_replacing_message(
     })
 }
 
-/// Returns each array field of a message as a set.
+/// Returns one set for each array field of a message.
 fn array_fields_as_sets(table: &MessageTable, row: &MessageRow) -> Vec<BTreeSet<String>> {
     let data = table.data(row);
     let arrays = data.values().filter_map(Json::as_array);

@@ -1,7 +1,7 @@
-//! Renders the causes of a wrong counter value that involve messages between nodes.
+//! Explains how messages between nodes led to a wrong counter value.
 //!
-//! Each `render_*` function returns the clause of the headline that states the cause. Most also add the evidence to the
-//! draft, which is the explanation under construction.
+//! Each `render_*` function handles one cause, and returns a clause that describes it. The clause becomes part of the
+//! explanation's headline. Most of the functions also add evidence to `draft`, the explanation under construction.
 
 use std::time::Duration;
 
@@ -10,10 +10,11 @@ use crate::explanation::cause::{Merge, MergeRule, Row};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::to_history_time;
 
-/// When a node merged two counts incorrectly, the additions behind those counts are shown only if there are at most
-/// this many.
+/// The maximum number of additions to show for a wrong merge. If the merged counts include more additions, none are
+/// shown.
 const ADDS_MAX: usize = 4;
 
+/// Describes a node that merged a received count into its own count and got a wrong result.
 pub(super) fn render_wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
     let Merge {
         before,
@@ -54,6 +55,8 @@ pub(super) fn render_wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String
     format!("{text}, as if {assumption}")
 }
 
+/// Describes an addition that a node counted twice. `first` and `second` are the rows of the two copies in the message
+/// table. They are the same row if the network duplicated one message.
 pub(super) fn render_counted_twice(
     draft: &mut Draft<'_>,
     amount: i128,
@@ -88,6 +91,8 @@ pub(super) fn render_counted_twice(
     )
 }
 
+/// Describes additions that never reached a node. `dropped_count` messages were dropped. `message` is one example, and
+/// `amount` is the addition that it carried.
 pub(super) fn render_dropped_additions(
     draft: &mut Draft<'_>,
     amount: i128,
@@ -109,6 +114,7 @@ pub(super) fn render_dropped_additions(
     }
 }
 
+/// Describes a node that counts only the additions of its own clients.
 pub(super) fn render_own_additions_only(node: &str, has_received_messages: bool) -> String {
     let suffix = if has_received_messages {
         "without what they added on other nodes"

@@ -1,5 +1,8 @@
-//! Renders the cause of an anomaly as three things: the second half of the explanation's headline, entries in its list
-//! of events, and shapes in its picture. No other module contains the wording of causes.
+//! Renders the cause of an anomaly for the user. All text that describes a cause is in this module.
+//!
+//! An *explanation* consists of a headline, a list of events and a picture. The first half of the headline states the
+//! anomaly, and the second half states its cause. Rendering a cause yields that second half, and adds supporting events
+//! to the list and the picture.
 
 mod counter;
 mod polls;
@@ -16,14 +19,15 @@ use super::records::{format_duration, to_history_time};
 use super::{Evidence, Explanation, Tone};
 use crate::edn::Value;
 
-/// Builds the explanation of an anomaly. Without a cause, the explanation contains only the contradicting operations.
+/// Builds the explanation of an anomaly. If no cause was found, the explanation shows only the operations that
+/// contradict each other.
 pub(super) fn explanation(
     mut anomaly: Anomaly<'_>,
     cause: Option<&Cause>,
     evidence: Option<Evidence>,
 ) -> Explanation {
-    // With these two causes, a node is missing additions. Mention any kill, because the kill may explain why the
-    // additions were never resent.
+    // The two causes below both mean that a node is missing some additions to a counter. If any node was killed after
+    // it acknowledged an addition, mention the kill, because it may explain why the addition was never resent.
     let kill_clause = matches!(
         cause,
         Some(Cause::AdditionsDropped { .. } | Cause::OwnAdditionsOnly { .. })
@@ -41,7 +45,7 @@ pub(super) fn explanation(
     }
 }
 
-/// Adds the events that show a cause, and returns the second half of the headline.
+/// Adds the evidence for `cause` to the anomaly's draft explanation, and returns the second half of the headline.
 fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
     if let Some(&Symptom::MissingElement(missing)) = anomaly.symptoms.first()
         && let Some(text) = set::render(anomaly, missing, cause)
@@ -249,7 +253,7 @@ fn describe_entry(key: &Value, value: &Value) -> String {
     format!("value {value} for key {}", key.words())
 }
 
-/// Adds the last message that forwarded an operation to the node that executed it.
+/// If the operation was forwarded between nodes, adds the last forwarding message to the draft.
 fn add_last_hop(draft: &mut Draft<'_>, execution: &Execution) {
     let table = draft.records.table;
     if let Some(&hop) = execution.hops.last() {
@@ -266,6 +270,8 @@ fn add_last_hop(draft: &mut Draft<'_>, execution: &Execution) {
     }
 }
 
+/// Returns a clause such as "n1 answered the read from its own state". If the operation was forwarded, also adds the
+/// last forwarding message to the draft.
 fn render_local_reply(draft: &mut Draft<'_>, execution: &Execution) -> String {
     add_last_hop(draft, execution);
     let qualifier = if execution.hops.is_empty() {
@@ -280,6 +286,8 @@ fn render_local_reply(draft: &mut Draft<'_>, execution: &Execution) -> String {
     )
 }
 
+/// Describes a node that forwarded an operation and then returned a definite error, which claims that the operation had
+/// no effect. `message` and `error` are the rows of those two messages in the message table.
 fn render_premature_error(
     draft: &mut Draft<'_>,
     operation: usize,

@@ -1,14 +1,14 @@
-//! Renders the causes that involve the polls of a Kafka-style log.
+//! Describes why a poll of a Kafka-style log returned the wrong messages.
 //!
-//! Each `render_*` function returns the clause of the headline that states the cause. Most also add the evidence to the
-//! draft, which is the explanation under construction.
+//! The explanation of an anomaly begins with a headline. Each `render_*` function returns the part of the headline that
+//! states the cause. Most of the functions also add evidence to `draft`, the explanation under construction.
 
 use crate::explanation::cause::{PollOrder, PollStart};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::to_history_time;
 use crate::explanation::{Record, Tone};
 
-/// Adds the poll's request as an event, and returns a clause that compares the requested and returned offsets.
+/// Describes a poll whose reply started at the wrong offset. Also adds the poll's request to the draft as an event.
 pub(super) fn render_poll_start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
     let records = draft.records;
     let operation = records.operation(poll.operation);
@@ -38,6 +38,7 @@ pub(super) fn render_poll_start(draft: &mut Draft<'_>, poll: &PollStart) -> Stri
     format!("{node} answered a poll from offset {requested} starting at offset {first}")
 }
 
+/// Describes a poll whose messages were not in ascending order of offset.
 pub(super) fn render_out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> String {
     let node = draft.records.node(draft.records.operation(poll));
     let order = match order {
@@ -48,11 +49,13 @@ pub(super) fn render_out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrd
     format!("{node} returned the messages of one poll {order}")
 }
 
+/// Describes a poll that skipped `offset` while the send with that offset was still in progress.
 pub(super) fn render_skipped_in_flight_send(
     draft: &mut Draft<'_>,
     send: usize,
     offset: i64,
 ) -> String {
+    // The tone selects how the diagram draws the send. `Established` marks a fact that the anomaly contradicts.
     draft.add_operation_by_index(send, Tone::Established);
     let node = draft.records.node(draft.records.operation(send));
     format!("the poll skipped offset {offset} while its send on {node} was still in progress")

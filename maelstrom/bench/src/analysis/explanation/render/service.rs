@@ -1,7 +1,11 @@
-//! Renders the causes that involve reads and writes of the key-value services.
+//! Describes anomalies that were caused by the way nodes used a key-value service, such as lin-kv.
 //!
-//! Each `render_*` function returns the clause of the headline that states the cause. Most also add the evidence to the
-//! draft, which is the explanation under construction.
+//! Each `render_*` function handles one cause, which its doc comment describes. The function returns a clause that
+//! states the cause, for use in the explanation's headline. It also adds the evidence to the *draft*, which is the
+//! explanation under construction. Each piece of evidence becomes an *event* in the draft, and a `Tone` selects the
+//! event's color.
+//!
+//! A `Row` identifies a message by its index in the run's message table.
 
 use serde_json::Value as Json;
 
@@ -10,10 +14,10 @@ use crate::explanation::Tone;
 use crate::explanation::cause::Row;
 use crate::explanation::draft::Draft;
 
-/// The maximum length of a value that is quoted, in characters.
+/// The length of the longest value that an explanation quotes, in characters.
 const VALUE_CHARS_MAX: usize = 16;
 
-/// A service access that has been added as an event.
+/// A summary of an *access*: one read or write that a node sent to a service.
 struct AccessSummary<'a> {
     node: &'a str,
     service: &'a str,
@@ -27,7 +31,7 @@ impl AccessSummary<'_> {
     }
 }
 
-/// Adds an event for a read or write that a node sent to a service. `request` is the row of the request.
+/// Adds one access to the draft, as an event. `request` is the message that the node sent to the service.
 fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSummary<'a> {
     let (records, table) = (draft.records, draft.records.table);
     let mut accesses = records.accesses().iter().flatten();
@@ -54,8 +58,9 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSumm
     } else {
         (request, format!("{node} wrote {value} to {service}."))
     };
-    // The picture has a lane for each node and service, in order of creation. Create the node's lane first. The
-    // service's lane then lies between the lanes of two nodes, so their arrows do not cross.
+    // The explanation's diagram has one lane per node or service, and the lanes appear in the order in which they are
+    // created. Create the node's lane before the service's lane. If a second node is added later, the service then lies
+    // between the two nodes, so their arrows do not cross.
     draft.ensure_lane(node);
     draft.add_message(
         &table.rows[row],
@@ -66,6 +71,8 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSumm
     summary
 }
 
+/// A node computed `write` from the result of `read`, and overwrote `lost_write` without having seen it. `same_read` is
+/// the read on which `lost_write` was based. It is `Some` only if both reads returned the same value.
 pub(super) fn render_lost_update(
     draft: &mut Draft<'_>,
     same_read: Option<Row>,
@@ -102,6 +109,8 @@ pub(super) fn render_lost_update(
     }
 }
 
+/// A node executed a client's compare-and-set as a plain `write`, although the service held a value other than
+/// `expected`.
 pub(super) fn render_unchecked_write(
     draft: &mut Draft<'_>,
     previous_write: Row,
@@ -125,6 +134,7 @@ pub(super) fn render_unchecked_write(
     )
 }
 
+/// A node acknowledged a client's operation, although the service had refused the node's compare-and-set.
 pub(super) fn render_ignored_refusal(
     draft: &mut Draft<'_>,
     operation: usize,
@@ -141,6 +151,7 @@ pub(super) fn render_ignored_refusal(
     )
 }
 
+/// After a restart, a node replaced its count in the service with a lower count.
 pub(super) fn render_overwrote_after_restart(
     draft: &mut Draft<'_>,
     old: Row,
@@ -151,6 +162,7 @@ pub(super) fn render_overwrote_after_restart(
         add_access(draft, old, Tone::Established),
         add_access(draft, new, Tone::Wrong),
     );
+    // `add_fault` takes a sender and a receiver. For a kill, pass the killed node as both.
     draft.add_fault(&draft.records.faults[kill], Some([new.node; 2]));
     let old_count = match &old.value {
         Some(value) => format!("count of {value}"),
@@ -164,6 +176,7 @@ pub(super) fn render_overwrote_after_restart(
     )
 }
 
+/// A node applied one addition to the service twice.
 pub(super) fn render_stored_twice(
     draft: &mut Draft<'_>,
     add: usize,
@@ -177,6 +190,7 @@ pub(super) fn render_stored_twice(
     format!("{node} added {amount} to {service} again, although its first write had succeeded")
 }
 
+/// The service answered a read with a value that had already been overwritten.
 pub(super) fn render_stale_read(draft: &mut Draft<'_>, newer: Row, read: Row) -> String {
     let (newer, read) = (
         add_access(draft, newer, Tone::Established),

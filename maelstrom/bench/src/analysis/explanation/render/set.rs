@@ -1,4 +1,5 @@
-//! Renders the causes of a missing set element, including the element's path through the cluster.
+//! Explains, in text and in a diagram, why a node lacks an element of a set. The explanation includes the element's
+//! *path*: the messages that carried the element through the cluster.
 
 use crate::explanation::anomaly::{Anomaly, MissingElement};
 use crate::explanation::cause::{Cause, Row};
@@ -7,11 +8,13 @@ use crate::explanation::records::{format_duration, to_history_time};
 use crate::explanation::spread::failed_attempts;
 use crate::explanation::{Record, Shape, Tone};
 
-/// The maximum number of messages that are shown from an element's path. The last ones are kept.
+/// The maximum number of messages to show for one path. If a path is longer, only its last messages are shown.
 const PATH_MESSAGES_MAX: usize = 3;
 
-/// Renders a cause of a missing element, and returns the second half of the headline. Also replaces the first half, the
-/// anomaly's claim, with a more specific one. Returns `None` for any other kind of cause.
+/// Adds the cause of a missing element to the anomaly's draft explanation.
+///
+/// The explanation's headline has two halves: what went wrong (`anomaly.claim`), and why. This function makes the first
+/// half more specific, and returns the second half. It returns `None` if `cause` is not about a missing element.
 pub(super) fn render(
     anomaly: &mut Anomaly<'_>,
     missing: MissingElement<'_>,
@@ -53,6 +56,7 @@ pub(super) fn render(
         } => {
             add_path(draft, &path.rows);
             let kill = &records.faults[*kill];
+            // `add_fault` expects the two ends of a link, but a kill involves only one node.
             draft.add_fault(kill, Some([&node, &node]));
             draft.close_spans(&node, kill.from);
             (
@@ -120,6 +124,7 @@ pub(super) fn render(
         }
         Cause::NeverResent { path, attempts } => {
             add_path(draft, &path.rows);
+            // Show only the first and the last attempt to send the element.
             add_messages(draft, &attempts[..1], &value);
             add_messages(draft, &attempts[1.max(attempts.len() - 1)..], &value);
             let last_attempt = &table.rows[*attempts.last()?];
@@ -149,7 +154,8 @@ pub(super) fn render(
     Some(text)
 }
 
-/// Draws a bar on the lane of `node`, starting at `event`, to show that the node has or should have the value.
+/// Draws a bar on the diagram's lane for `node`, starting at `event`. The bar is labeled "has" if `tone` is
+/// `Established`, and "should have" otherwise.
 fn mark_membership(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str) {
     let verb = if tone == Tone::Established {
         "has"
@@ -159,8 +165,9 @@ fn mark_membership(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, 
     draft.mark_on_lane(event, Shape::Span, tone, &format!("{verb} {value}"), node);
 }
 
-/// Adds the last few messages in `rows`, which all carry `value`, and shows in the picture that each receiver has or
-/// should have the value. Returns the index of the last added event, or `None` if `rows` is empty.
+/// Adds the last few messages in `rows` to the draft. All of these messages carry `value`. The diagram shows each
+/// receiver as having the value, or as missing it if the message never arrived. Returns the index of the last added
+/// event, or `None` if `rows` is empty.
 fn add_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
     let table = draft.records.table;
     let mut last_event = None;

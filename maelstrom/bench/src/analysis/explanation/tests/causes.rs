@@ -1,15 +1,18 @@
-//! Tests the detection of typical mistakes in nodes. Most tests pair a run that shows the cause with a similar run that
-//! does not.
+//! Tests that an explanation names the right *cause*: the mistake in a node that led to an anomaly. Most tests compare
+//! a run that contains the mistake with a similar run that does not.
 
 use serde_json::{Value as Json, json};
 
 use super::*;
 use crate::workload::GSet;
 
-/// Explains a run whose messages are given as lines of the form `MILLISECONDS FROM TO TYPE FIELDS`. A message arrives
-/// immediately, or is dropped if its line starts with `x`. The history has an entry every 10 ms, so a client's request
-/// at time `t` ms belongs to the operation at index `t / 10`. A message of type `error` or `*_ok` replies to the oldest
-/// open request in the opposite direction.
+/// Builds a run from a history and a list of messages, and explains that run.
+///
+/// Each line of `messages` has the form `MILLISECONDS FROM TO TYPE FIELDS`. A message arrives immediately. If its line
+/// starts with `x`, it is dropped instead. A message of type `error` or `*_ok` replies to the oldest unanswered request
+/// from its receiver to its sender.
+///
+/// History entries are 10 ms apart, so a client request that is sent at `t` ms belongs to the entry at index `t / 10`.
 pub(super) fn explain_with_messages(
     workload: &dyn Workload,
     history: &str,
@@ -43,7 +46,8 @@ pub(super) fn explain_with_messages(
     explain_run(workload, history, &log)
 }
 
-/// Returns a history with two concurrent additions and a final read on `n2`.
+/// Returns a history in which two concurrent additions are followed by a final read on `n2`, which returns
+/// `read_result`.
 fn two_adds_history([first, second]: [i64; 2], read: &str) -> String {
     format!(
         "0 invoke add {first}\n1 invoke add {second}\n0 ok add {first}\n1 ok add {second}\n\
@@ -51,6 +55,8 @@ fn two_adds_history([first, second]: [i64; 2], read: &str) -> String {
     )
 }
 
+/// Some nodes write a random value to a key-value service only to make their next read fresh. Overwriting such a value
+/// loses no addition.
 #[test]
 fn random_freshness_writes_are_not_lost_updates() {
     let cause = |values| {
@@ -66,8 +72,8 @@ fn random_freshness_writes_are_not_lost_updates() {
     assert_eq!(cause(["null", "\"n0-a\"", "\"n1-b\""]), None);
 }
 
-/// Returns the messages of a race in which `n0` and `other_node` read the same value from `lin-kv` and then each write
-/// a new value.
+/// Returns the messages of a race between `n0` and `other_node`. Both nodes read `old` from `lin-kv`. Then `n0` writes
+/// `first`, and `other_node` writes `second`.
 fn race_messages(other_node: &str, [old, first, second]: [&str; 3]) -> String {
     format!(
         r#"0 c0 n0 request
@@ -151,6 +157,7 @@ fn duplicate_offset_shows_the_service_accesses() {
 #[test]
 fn rejected_cas_is_blamed_unless_retried() {
     let cause = |follow_up: &str| {
+        // Error 22 means that the compare-and-set found a different value.
         let rejected_cas = "0 c0 n0 add\n1 n0 lin-kv cas\n2 lin-kv n0 error \"code\": 22";
         let messages = format!("{rejected_cas}{follow_up}\n9 n0 c0 add_ok");
         explain_with_messages(&GCounter, &two_adds_history([3, 4], "1"), &messages).cause
@@ -189,6 +196,7 @@ fn actual_peer_is_blamed_if_the_topology_is_unused() {
         1 ok read [7]
         2 invoke read nil
         2 ok read []";
+    // The topology makes n1 the neighbor of n2, but n2 exchanges messages only with n0.
     let messages = r#"
         0 c1 n1 broadcast "message": 7
         1 n1 n0 share "value": 7
@@ -252,7 +260,7 @@ fn non_atomic_cas_reports_the_overwritten_value() {
 
 #[test]
 fn non_atomic_cas_does_not_quote_a_long_overwritten_value() {
-    // The overwritten value has 17 characters, and a cause quotes at most 16.
+    // The overwritten value has 17 characters, and an explanation quotes only values of up to 16 characters.
     let history = "
         0 invoke write [0 1]
         0 ok write [0 1]
@@ -291,13 +299,14 @@ fn lost_value_is_blamed_on_set_replacement() {
     let expected = "n0 lost the value 7: it received a set without 7 from n1, and replaced its own set with it.";
     assert_eq!(headline("ok read [7]", "[]"), expected);
     assert_eq!(headline("fail read nil", "[7]"), expected);
-    // Without a read or a message that contains 7, there is no evidence that the node ever stored 7.
+    // If no read or message from n0 contains 7, there is no evidence that n0 ever stored 7.
     assert!(!headline("fail read nil", "[]").contains("a set without"));
 }
 
 #[test]
 fn lost_update_on_a_missing_key_is_detected() {
     let messages = race_messages("n1", ["null", "3", "4"]);
+    // Error 20 means that the key does not exist.
     let messages = messages.replace(r#"read_ok "value": null"#, r#"error "code": 20"#);
     assert_eq!(
         explain_with_messages(&GCounter, &two_adds_history([3, 4], "4"), &messages)
@@ -404,6 +413,8 @@ fn consistently_skipped_requested_offset_is_detected() {
         0 ok send [[:send "k" [3 8]]]
         0 invoke poll [[:poll]]
         0 ok poll [[:poll {"k" [[3 8]]}]]"#;
+    // The first poll requests offset 0 but starts at offset 1. The second poll starts at offset 3, so it skips an
+    // offset if it requests offset 2, but not if it requests offset 3.
     let explanation = |second: i64| {
         let polls = format!(
             "40 c0 n0 poll \"offsets\": {{\"k\": 0}}\n100 c0 n0 poll \"offsets\": {{\"k\": {second}}}"

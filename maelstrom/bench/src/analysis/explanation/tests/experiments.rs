@@ -1,17 +1,20 @@
-//! Tests that a dropped message is reported as the cause only if replays confirm it.
+//! Tests that an explanation blames a dropped message only if replays of the run confirm that cause.
 
 use super::*;
 use crate::net::Intervention;
 
-/// Explains `LOST_VALUE_HISTORY`, in which the message carrying value 8 to n2 was dropped. `read_if_delivered` is n2's
-/// final read in the replay that delivers this message. `read_without_faults` is n2's final read in the replay without
-/// faults.
+/// Returns the explanation for `LOST_VALUE_HISTORY`. In that run, n2 never received value 8, because the message with
+/// ID 3 was dropped.
+///
+/// The arguments give n2's final read in two fake replays. One replay delivers the dropped message, and n2 reads
+/// `read_if_delivered`. The other replay has no faults at all, and n2 reads `read_without_faults`.
 fn explain_with_replays(read_if_delivered: &str, read_without_faults: &str) -> Explanation {
     let settings = Settings::new(&Broadcast, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     let check_history = |text: &str| {
         let history = notation::history(text);
         (check::check(&history, &Broadcast, &settings, None), history)
     };
+    // The message log entries for message 3: n1 sends it to n2, and a partition drops it.
     let dropped_message = [
         r#"[40200,3,"n1","n2",null,{"type":"share","value":8}]"#,
         r#"[41200,3,"partitioned"]"#,
@@ -43,6 +46,7 @@ fn cause_is_confirmed_if_the_replay_passes() {
     );
 }
 
+/// Value 8 is missing even in the replay without faults, so the failure does not depend on any fault.
 #[test]
 fn cause_is_refuted_if_the_anomaly_remains() {
     let explanation = explain_with_replays("[9]", "[9]");
@@ -52,6 +56,8 @@ fn cause_is_refuted_if_the_anomaly_remains() {
     );
 }
 
+/// Delivering the message restores value 8, but that replay still fails, because value 9 is missing. The dropped
+/// message then counts as the cause (`ReplayCures`) only if the replay without faults passes.
 #[test]
 fn partial_fix_requires_a_passing_fault_free_replay() {
     assert_eq!(

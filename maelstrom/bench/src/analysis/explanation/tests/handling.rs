@@ -1,9 +1,14 @@
-//! Tests the detection of mistakes in the handling of a single request. Most tests pair a run that shows the mistake
-//! with a similar run that does not.
+//! Tests that the explanation of an anomaly names the right *cause* when a node mishandles a single request. Most tests
+//! compare a run that contains the mistake with a similar run that does not.
+//!
+//! Each line of a history has the form `PROCESS TYPE FUNCTION VALUE`. Each line of a message list has the form
+//! `MILLISECONDS FROM TO TYPE FIELDS`.
 
 use super::causes::explain_with_messages;
 use crate::workload::{Kafka, LinKv, TxnListAppend};
 
+/// Node n1 forwards a write to n0, and then tells the client that the write failed. That error is premature if n0 has
+/// not replied yet. It is justified if n0 has rejected the write.
 #[test]
 fn premature_error_is_detected_unless_the_write_was_rejected() {
     let history = "
@@ -31,6 +36,7 @@ fn premature_error_is_detected_unless_the_write_was_rejected() {
     );
 }
 
+/// Node n1 returns a stale read. The cause is `local-answer` only if n1 replied without contacting another node.
 #[test]
 fn stale_transaction_is_blamed_on_a_local_reply() {
     let history = "
@@ -50,6 +56,8 @@ fn stale_transaction_is_blamed_on_a_local_reply() {
     assert_eq!(cause("\n21 n1 n0 confirm\n22 n0 n1 confirm_ok"), None);
 }
 
+/// The first poll skips offset 1. The cause is `poll-overtook-send` only if the send for that offset was still in
+/// progress during the poll.
 #[test]
 fn poll_gap_is_blamed_only_on_an_in_flight_send() {
     let cause = |before: &str, after: &str| {
@@ -71,6 +79,7 @@ fn poll_gap_is_blamed_only_on_an_in_flight_send() {
     assert_eq!(cause(acknowledgement, ""), None);
 }
 
+/// The poll requests offset 0 of two keys, but the reply starts at offset 1 for both.
 #[test]
 fn skipped_requested_offsets_are_detected_across_keys() {
     let history = r#"

@@ -1,4 +1,9 @@
-//! Checks the headline and events of explanations, using a small run for each kind of anomaly.
+//! Tests the explanations of anomalies. Each test defines a small run, and checks the headline or the events of its
+//! explanation.
+//!
+//! A run consists of a history and, optionally, a *message log*. In that log, a send appears as
+//! `[microseconds, id, from, to, operation, body]`, where `operation` is a history index or `null`. An arrival appears
+//! as `[microseconds, id]`, and a drop as `[microseconds, id, reason]`.
 
 mod causes;
 mod experiments;
@@ -12,7 +17,8 @@ use crate::workload::{
 };
 use eddy_judge::notation;
 
-/// Explains a run on the nodes `n0`, `n1` and `n2`, with one client thread each. The message log may be empty.
+/// Explains a run of three nodes, in which clients 0, 1 and 2 talk to `n0`, `n1` and `n2`, respectively. An empty `log`
+/// means that the run has no message log.
 pub(super) fn explain_run(workload: &dyn Workload, history: &str, log: &[&str]) -> Explanation {
     let nodes = ["n0", "n1", "n2"].map(str::to_owned).to_vec();
     explain_with_settings(&Settings::new(workload, nodes), workload, history, log)
@@ -58,7 +64,7 @@ fn explain_with_settings(
     explanation
 }
 
-/// A broadcast history in which value 8 is acknowledged during a partition, and is missing from n2's final read.
+/// A broadcast history in which value 8 is acknowledged during a partition, but is missing from n2's final read.
 pub(super) const LOST_VALUE_HISTORY: &str = "
     0 invoke broadcast 7
     0 info broadcast 7
@@ -73,8 +79,7 @@ pub(super) const LOST_VALUE_HISTORY: &str = "
     2 invoke read nil
     2 ok read []";
 
-/// The message log lines for the two broadcasts in `LOST_VALUE_HISTORY`. A send is logged as `[microseconds, id, from,
-/// to, operation, body]`, and its arrival as `[microseconds, id]`.
+/// The message log lines for the clients' two broadcast requests in `LOST_VALUE_HISTORY`.
 const REQUESTS: [&str; 4] = [
     r#"[1000,1,"c5","n0",0,{"type":"broadcast","message":7}]"#,
     "[1000,1]",
@@ -113,6 +118,7 @@ fn lost_value_is_blamed_on_the_dropped_message() {
         .iter()
         .map(|event| event.record)
         .collect();
+    // Message 4 is the dropped message, and history entry 11 is n2's empty read.
     assert!(
         records.contains(&Record::Message(4)) && records.contains(&Record::Operation(11)),
         "{records:?}"
@@ -120,6 +126,7 @@ fn lost_value_is_blamed_on_the_dropped_message() {
     let Picture::Timeline(timeline) = &explanation.picture else {
         panic!("the picture should be a timeline");
     };
+    // `clash` holds the indices of the two events that contradict each other.
     assert_eq!(
         timeline
             .clash
@@ -150,7 +157,8 @@ fn unrelated_field_is_not_mistaken_for_the_value() {
 
 #[test]
 fn no_cause_is_reported_if_values_are_untraceable() {
-    // n2 returns 7, although no message appears to have carried 7 to n2.
+    // n2 returns 7, although no message appears to have carried 7 to n2. Values must therefore travel in some form that
+    // cannot be traced, so the dropped message with value 8 proves nothing.
     let history = LOST_VALUE_HISTORY
         .replace("2 ok read []", "2 ok read [7]")
         .replace("1 ok read [8]", "1 ok read [7 8]");
@@ -260,7 +268,7 @@ fn stale_read_is_explained_by_late_replication() {
         explanation.headline(),
         "n1 still had value 7 for key 3, 10 ms after value 8 had been written: n1 answered the read from its own state, and the message with value 8 from n0 arrived 21 ms later."
     );
-    // The same run, except that the write is not replicated to n1.
+    // Explain the same run again, except that n0 replicates the write to n2 instead of n1.
     let log = log.map(|line| line.replace("\"n0\",\"n1\"", "\"n0\",\"n2\""));
     let log: Vec<&str> = log.iter().map(String::as_str).collect();
     let explanation = explain_run(&LinKv, history, &log);
@@ -356,6 +364,7 @@ fn write_skew_cycle_shows_the_missed_writes() {
         panic!("the picture should be a cycle");
     };
     assert_eq!(transactions.len(), 2);
+    // The first transaction's read missed the value 1.
     assert_eq!(transactions[0].parts[1].unseen.as_deref(), Some("1"));
 }
 
@@ -442,6 +451,7 @@ fn late_value_is_not_reported_as_lost() {
 
 #[test]
 fn generic_explanation_lists_the_operations() {
+    // Order o1 is first rejected and then accepted.
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 9}
         0 ok restock {:restock \"r1\" :product \"p\" :quantity 9 :node \"n0\"}

@@ -1,5 +1,5 @@
-//! Aligns Maelstrom's message journal with its history. The journal uses a different clock, and does not record which
-//! operation a request belongs to.
+//! Aligns the two records of a Maelstrom run: the *journal*, which lists the messages, and the history, which lists the
+//! operations. The two records use different clocks, and the journal does not say which operation caused a request.
 
 use std::collections::BTreeMap;
 
@@ -10,24 +10,27 @@ pub(super) struct Request<'a> {
     /// The message ID.
     pub id: u64,
     pub client: &'a str,
-    /// The time on the journal's clock, in microseconds.
+    /// The send time on the journal's clock, in microseconds.
     pub sent_us: i64,
 }
 
-/// The mapping from a journal's clock and requests to those of a history.
+/// The clock offset between a journal and a history, and the operation that caused each request.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Alignment {
-    /// The time at which the history began, in microseconds on the journal's clock. `None` if there are no requests or
-    /// no operations to estimate it from.
+    /// The start time of the history, in microseconds on the journal's clock. This is `None` if the journal has no
+    /// requests or the history has no operations.
     pub origin_us: Option<i64>,
-    /// The index of the invocation that caused each request, keyed by message ID.
+    /// Maps the message ID of each request to the operation that caused it. An operation is identified by the history
+    /// index of its invocation.
     pub operations: BTreeMap<u64, usize>,
 }
 
 /// The interval during which an operation was in progress, on the history's clock.
 struct Span {
+    /// The history index of the operation's invocation.
     index: usize,
     invoked_us: i64,
+    /// The completion time, or `i64::MAX` if the operation never completed.
     completed_us: i64,
 }
 
@@ -47,9 +50,9 @@ impl Alignment {
         }
         let mut operations = BTreeMap::new();
         for requests in requests_by_client.values() {
-            // The journal names clients, whereas the history numbers processes. Match each client to the process that
-            // fits best. The correct process has an operation in progress whenever the client sends a request, and has
-            // usually just invoked that operation.
+            // The journal identifies a client by a name such as `c4`, but the history identifies it by a process
+            // number. Find the process that best fits this client. Whenever the client sends a request, the correct
+            // process has an operation in progress, and has usually just invoked that operation.
             let match_cost = |spans: &&Vec<Span>| {
                 let (mut unmatched_count, mut delay_us) = (0, 0);
                 for request in requests {
@@ -92,11 +95,14 @@ fn spans_by_process(history: &History) -> BTreeMap<u64, Vec<Span>> {
     processes
 }
 
-/// Returns the time on the journal's clock at which the history began.
+/// Estimates the start time of the history on the journal's clock.
 ///
-/// A request follows its invocation after a short delay. If each operation has exactly one request, the best estimate
-/// is therefore the smallest difference between a request's time and its invocation's time. If the numbers of requests
-/// and operations differ, the estimate uses only the first request and the first invocation.
+/// A client sends a request shortly after it invokes an operation. The send time (on the journal's clock) minus the
+/// invocation time (on the history's clock) is therefore the start time plus a short delay. The smallest such
+/// difference is the best estimate.
+///
+/// This function pairs the nth request with the nth invocation. If there are more or fewer requests than invocations,
+/// it uses only the first pair.
 fn estimate_origin_us(
     requests: &[Request<'_>],
     processes: &BTreeMap<u64, Vec<Span>>,

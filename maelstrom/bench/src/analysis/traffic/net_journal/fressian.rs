@@ -1,4 +1,7 @@
 //! Reads Fressian, the binary format of Maelstrom's message journal. Only the subset needed for JSON data is supported.
+//!
+//! Each value starts with a one-byte *code*, which gives the value's type. Some codes also hold a small integer, a
+//! length or an index.
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value as Json;
@@ -21,12 +24,13 @@ impl std::fmt::Display for Truncated {
 
 impl std::error::Error for Truncated {}
 
-/// Reads a sequence of values. A keyword becomes a string, and a struct becomes the list of its fields.
+/// Reads a sequence of Fressian values as JSON. A Clojure keyword becomes a string, and a struct becomes the list of
+/// its fields.
 pub struct Reader<'a> {
     input: &'a [u8],
     /// The cached values, which later values may refer to by index.
     cache: Vec<Json>,
-    /// The number of fields in each struct type that has been read so far.
+    /// The number of fields of each struct type. The types are indexed in the order in which the input defines them.
     struct_field_counts: Vec<usize>,
     depth: usize,
 }
@@ -93,19 +97,23 @@ impl<'a> Reader<'a> {
             }
             0xed => self.read_closed_list()?,
             0xc0 => self.read_map()?,
+            // A set is encoded as a list.
             0xc1 => self.read_value()?,
             0x80..=0x9f => self.cached_value(usize::from(code - 0x80))?,
             0xcc => {
                 let index = self.read_size()?;
                 self.cached_value(index)?
             }
+            // This code precedes a value that must be added to the cache.
             0xcd => {
-                // Reserve the cache slot first, because an outer value gets a lower cache index than its nested values.
+                // Reserve the slot before reading the value, because the value must get a lower cache index than any
+                // values that are nested in it.
                 let index = self.cache.len();
                 self.cache.push(Json::Null);
                 self.cache[index] = self.read_value()?;
                 self.cached_value(index)?
             }
+            // This code defines a new struct type. The first struct of that type follows the definition.
             0xef => {
                 let (_tag, field_count) = (self.read_value()?, self.read_size()?);
                 self.struct_field_counts.push(field_count);
@@ -134,7 +142,8 @@ impl<'a> Reader<'a> {
         Ok(size.try_into()?)
     }
 
-    /// Reads a packed integer. Its high bits are `code - zero_code`, and its low bits are the next `length` bytes.
+    /// Reads a packed integer, whose high bits are stored in `code` and whose low bits are the next `length` bytes.
+    /// `zero_code` is the code for which the high bits are zero.
     fn read_packed_integer(&mut self, code: u8, zero_code: u8, length: usize) -> Result<Json> {
         let high_bits = i64::from(code) - i64::from(zero_code);
         let low_bytes = self.read_bytes(length)?.iter();
@@ -143,7 +152,7 @@ impl<'a> Reader<'a> {
             .into())
     }
 
-    /// Reads a big integer, approximated as a float.
+    /// Reads a big integer in two's complement, and returns it as a float, which may lose precision.
     fn read_big_integer(&mut self) -> Result<Json> {
         let length = match self.read_bytes(1)?[0] {
             code @ 0xd0..=0xd7 => usize::from(code - 0xd0),
@@ -165,6 +174,8 @@ impl<'a> Reader<'a> {
         Ok(String::from_utf8_lossy(self.read_bytes(length)?).into_owned())
     }
 
+    /// Reads a string that is preceded by its length. If `is_continued` is true, this is only one chunk of the string,
+    /// and the next value holds the rest.
     fn read_long_string(&mut self, is_continued: bool) -> Result<String> {
         let length = self.read_size()?;
         let mut text = self.read_string(length)?;

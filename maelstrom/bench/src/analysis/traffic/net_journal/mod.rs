@@ -1,8 +1,8 @@
 //! Reads the messages of a Maelstrom run from its `net-journal` directory.
 //!
-//! The directory has one file for each thread that sent or received messages. A file is a sequence of events. Each
-//! event has an ID, a time in nanoseconds, a type (`send` or `recv`) and a message with its ID, sender, receiver and
-//! body.
+//! The directory has one file for each thread that sent or received messages. A file is a sequence of events in
+//! Fressian, a binary format from Clojure. Each event has an ID, a time in nanoseconds, a type (`send` or `recv`) and a
+//! message. The message has its own ID, a sender, a receiver and a body.
 
 mod alignment;
 mod fressian;
@@ -23,8 +23,8 @@ use fressian::{Reader, Truncated};
 /// The name of the journal's directory within a run's directory.
 pub const NET_JOURNAL: &str = "net-journal";
 
-/// A message that is still undelivered at the end of a run counts as in flight if it is at most this many microseconds
-/// old. In a run with partitions, older messages count as dropped. This estimate is needed because Maelstrom does not
+/// The maximum age, in microseconds, at which an undelivered message still counts as in flight when a run ends. If the
+/// run had partitions, an older undelivered message counts as dropped. This guess is needed because Maelstrom does not
 /// record drops.
 const IN_FLIGHT_MAX_US: i64 = 2_000_000;
 
@@ -54,11 +54,13 @@ struct Message {
     body: Json,
 }
 
-/// Reads the journal in `directory`. An incomplete last event in a file, such as one left by a killed run, is ignored.
+/// Reads the journal in `directory`. If a file ends with an incomplete event, for example because Maelstrom was killed,
+/// that event is ignored.
 ///
-/// `has_partitions` is whether the run injected partitions. Only then can undelivered messages count as dropped. Times
-/// are made relative to the start of the history, and requests are linked to their operations. Both are estimates,
-/// because Maelstrom records neither.
+/// `has_partitions` says whether the run injected partitions. Undelivered messages can count as dropped only if it did.
+///
+/// Times in the table are relative to the start of the history, and each client request is linked to its operation. The
+/// journal contains neither that start time nor those links, so this function estimates them.
 ///
 /// # Errors
 ///
@@ -98,7 +100,8 @@ fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
     }
 }
 
-/// Translates events into the lines of Eddy's message log, in which messages are numbered in send order.
+/// Builds a message table from the events. Each event is translated into a line of Eddy's message log, which the table
+/// then parses. That log numbers the messages in the order in which they were sent.
 fn build_table(
     mut events: Vec<Event>,
     history: &History,
@@ -148,7 +151,7 @@ fn build_table(
     Ok(table)
 }
 
-/// Returns the requests that clients sent for their operations.
+/// Returns the clients' requests, except for the setup requests.
 fn client_requests(events: &[Event]) -> Vec<Request<'_>> {
     events
         .iter()
@@ -171,7 +174,7 @@ fn client_requests(events: &[Event]) -> Vec<Request<'_>> {
 mod tests {
     use super::*;
 
-    /// Five events in the layout of Maelstrom's journal, written by the Clojure library that Maelstrom uses.
+    /// A journal of five events. It was written with the same Clojure library that Maelstrom uses.
     const JOURNAL: &[u8] = include_bytes!("example.fressian");
 
     #[test]
@@ -182,6 +185,7 @@ mod tests {
         };
         assert_eq!(table.ends(request), ["n0", "n1"]);
         assert_eq!((request.sent_us, request.received_us), (0, Some(100_000)));
+        // The reply to the request is in row 2.
         assert_eq!(
             (request.answer, reply.fate),
             (Some(2), Some(Fate::Received))
@@ -203,6 +207,8 @@ mod tests {
     #[test]
     fn truncation_is_tolerated_but_garbage_is_rejected() {
         assert_eq!(read_events(&JOURNAL[..JOURNAL.len() - 1]).unwrap().len(), 4);
+        // The inputs are plain text, lists that are nested too deeply, and references to an undefined cached value and
+        // to an undefined struct type.
         for garbage in [&b"hello"[..], &[0xe5; 1000], &[0x85], &[0xa3]] {
             assert!(read_events(garbage).is_err(), "{garbage:?}");
         }

@@ -2,12 +2,13 @@
 
 use memchr::memchr2;
 
-/// After a long line, the buffer is shrunk to this capacity, in bytes.
+/// The capacity in bytes to which the buffer shrinks after a long line has enlarged it.
 const MAX_RETAINED_CAPACITY: usize = 1 << 17;
 
 /// Assembles lines from chunks of bytes.
 ///
-/// As in Java's `readLine`, which Maelstrom uses, a line ends with a line feed, a carriage return, or both.
+/// A line ends with a line feed (LF), a carriage return (CR), or CRLF. This matches Java's `readLine`, which Maelstrom
+/// uses.
 #[derive(Default)]
 pub(super) struct LineBuffer {
     /// The bytes after the last line break.
@@ -19,7 +20,7 @@ pub(super) struct LineBuffer {
 }
 
 impl LineBuffer {
-    /// Adds bytes, and returns the lines that they complete.
+    /// Appends bytes to the buffer, and returns the lines that are now complete.
     pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<String> {
         self.buffer.extend_from_slice(bytes);
         self.drain_complete_lines()

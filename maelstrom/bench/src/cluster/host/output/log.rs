@@ -12,28 +12,29 @@ use crate::limits::NODE_LOG_BYTES;
 use crate::text::{cut_off, is_message_echo};
 use crate::trace::StateUpdate;
 
-/// The number of characters kept from each recent line.
+/// The maximum length of a line in `recent_lines`, in characters.
 const MAX_RECENT_LINE_CHARS: usize = 500;
 
-/// The number of recent lines of a stream that are shown when a node fails.
+/// The number of lines to keep from the end of a node's stdout or stderr. These lines are shown if the node fails.
 const MAX_RECENT_LINES: usize = 32;
 
-/// The log of one node, across restarts.
+/// The log of one node. The same log continues after the node restarts.
 pub(super) struct NodeLog {
-    /// The log file and its path, or `None` if only the last lines are kept.
+    /// The log file and its path. If this is `None`, only `recent_lines` is kept.
     file: Option<(PathBuf, File)>,
     logged_bytes: u64,
-    /// The number of bytes that were left out because the log was full.
+    /// The number of bytes that were left out because the log had reached its size limit, `NODE_LOG_BYTES`.
     pub(super) omitted_bytes: u64,
-    /// The last lines from the node's current process, oldest first. State reports (lines such as `state {…}`) and
-    /// lines that merely echo a protocol message are excluded.
+    /// The last lines that the node has logged since it last started, oldest first. Two kinds of lines are excluded:
+    /// reports of the node's state (`state {…}`), and lines that merely repeat a message that the node sent or
+    /// received.
     pub(super) recent_lines: VecDeque<String>,
-    /// Detects stack traces in all lines, including lines that did not fit into the log.
+    /// A detector for stack traces. It sees all lines, including lines that did not fit into the log.
     pub(super) traces: TraceDetector,
 }
 
 impl NodeLog {
-    /// Creates an empty log, which is written to `path` if there is one.
+    /// Creates an empty log. If `path` is given, also creates the log file there.
     ///
     /// # Errors
     ///
@@ -62,7 +63,7 @@ impl NodeLog {
         self.logged_bytes + self.omitted_bytes == 0
     }
 
-    /// Clears the recent lines and the latest stack trace. Called when the node restarts.
+    /// Clears the recent lines and the latest stack trace. Call this when the node restarts.
     pub(super) fn reset_recent(&mut self) {
         self.recent_lines.clear();
         self.traces.reset_latest();
@@ -156,6 +157,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("n0.log");
         let mut log = NodeLog::create(Some(path.clone())).unwrap();
+        // With its newline, each line is 1 MiB. The log holds 32 MiB, so it omits the 33rd line, and also the final
+        // line, which is 8 bytes long.
         let line = "x".repeat((1 << 20) - 1);
         for _ in 0..33 {
             log.append(std::slice::from_ref(&line));

@@ -1,7 +1,8 @@
-//! The output of node programs: messages on stdout, and logs and state reports on stderr.
+//! Handles the output of node programs. A node writes its messages to stdout. Its stderr carries log lines and reports
+//! of its state.
 //!
-//! A host that runs programs passes the raw output to [`Outputs`], which splits it into lines, writes the logs and
-//! enforces the [limits](crate::limits).
+//! The *host*, which runs the node programs, passes their raw output to [`Outputs`]. That type splits the output into
+//! lines, writes the log files and enforces the [limits](crate::limits).
 
 mod lines;
 mod log;
@@ -25,7 +26,7 @@ use lines::LineBuffer;
 use log::{NodeLog, append_recent_lines};
 pub(crate) use report::crash_cause_from_log;
 
-/// The number of characters of an overlong line that are quoted in the error message.
+/// The maximum length of the excerpt in the error message about an overlong line, in characters.
 const EXCERPT_CHARS: usize = 60;
 
 /// The output of all nodes of a run, across restarts.
@@ -35,10 +36,10 @@ pub(super) struct Outputs {
     pub(super) echoes_stderr: bool,
     /// The total size of all unfinished lines, that is, lines whose line break has not arrived yet.
     unfinished_bytes: usize,
-    /// The lines of stderr that the runner has not taken yet.
+    /// The lines of stderr that the test runner has not yet collected with `take_stderr`.
     pending_stderr: Vec<StderrLine>,
-    /// Limits the size of `pending_stderr`, because a node that runs in virtual time can write any amount before
-    /// control returns to the runner.
+    /// Limits the size of `pending_stderr`. In virtual time, a node could otherwise write an unlimited amount before
+    /// the runner gets to collect it. The limit is the same as for the state reports of a run (`Quota::STATES`).
     pending_stderr_quota: Quota,
 }
 
@@ -59,8 +60,8 @@ impl NodeOutput {
 }
 
 impl Outputs {
-    /// Creates an empty log `<log_dir>/<node>.log` for each node; see [`file_names`]. Without `log_dir`, only
-    /// the last lines of each log are kept.
+    /// Creates an empty log file `<log_dir>/<node>.log` for each node. [`file_names`] escapes the node names. If
+    /// `log_dir` is `None`, no files are created, and only the last lines of each log are kept in memory.
     ///
     /// # Errors
     ///
@@ -98,7 +99,7 @@ impl Outputs {
         });
     }
 
-    /// Processes bytes from a node's stdout, and returns the lines that they complete.
+    /// Processes bytes from a node's stdout, and returns the newly completed lines.
     ///
     /// # Errors
     ///
@@ -111,6 +112,7 @@ impl Outputs {
             .chain([output.stdout.unfinished()])
             .find(|line| LINE_BYTES.is_exceeded_by(line.len()));
         if let Some(line) = overlong_line {
+            // A character takes at most 4 bytes in UTF-8.
             let excerpt = String::from_utf8_lossy(&line[..4 * EXCERPT_CHARS]);
             bail!(
                 "Node {} wrote a line longer than the limit of {LINE_BYTES} to stdout: each message must end \
@@ -124,14 +126,14 @@ impl Outputs {
         Ok(lines)
     }
 
-    /// Handles the end of a node's stdout. Returns the last line if it has no line break.
+    /// Handles the end of a node's stdout. Returns the unfinished last line, if there is one.
     pub(super) fn end_stdout(&mut self, node: usize) -> Option<String> {
         let line = self.update_output(node, |output| output.stdout.take_unfinished());
         append_recent_lines(&mut self.nodes[node].recent_stdout, line.as_slice());
         line
     }
 
-    /// Processes bytes that a node wrote to stderr at host time `at`.
+    /// Processes bytes from a node's stderr. `at` is the time of the write, according to the host's clock.
     ///
     /// # Errors
     ///
@@ -148,7 +150,7 @@ impl Outputs {
         self.check_backlog()
     }
 
-    /// Handles the end of a node's stderr. Logs the last line if it has no line break.
+    /// Handles the end of a node's stderr. Logs the unfinished last line, if there is one.
     pub(super) fn end_stderr(&mut self, node: usize, at: Duration) {
         let line = self.update_output(node, |output| output.stderr.take_unfinished());
         self.log_lines(node, line.as_slice(), at);
@@ -175,7 +177,8 @@ impl Outputs {
         }
     }
 
-    /// Implements [`Host::stack_traces`](super::Host::stack_traces).
+    /// Implements [`Host::stack_traces`](super::Host::stack_traces). Returns the number of stack traces that the node
+    /// printed and a summary of the first trace, or `None` if it printed none.
     pub(super) fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
         self.nodes[node].log.traces.count_and_first_summary.clone()
     }
@@ -185,8 +188,9 @@ impl Outputs {
         self.nodes[node].log.omitted_bytes
     }
 
-    /// Describes a node's exit: the likely reason, the host's `hint`, and the last lines of both streams. Call
-    /// [`end_stdout`](Outputs::end_stdout) and [`end_stderr`](Outputs::end_stderr) first.
+    /// Describes a node's exit. The text includes the likely reason, an optional `hint` from the host, and the last
+    /// lines of stdout and stderr. Call [`end_stdout`](Outputs::end_stdout) and [`end_stderr`](Outputs::end_stderr)
+    /// first.
     pub(super) fn exit_report(
         &self,
         node: usize,

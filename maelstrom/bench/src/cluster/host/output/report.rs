@@ -8,10 +8,12 @@ use signal_hook::low_level::signal_name;
 use super::NodeOutput;
 use super::traces::TraceDetector;
 
-/// The number of recent stdout lines that are shown. Showing more lines would push the stack trace off the screen.
+/// The number of recent stdout lines to show. These lines are printed after the stderr lines, which may contain a stack
+/// trace. Showing more would push that trace off the screen.
 const MAX_STDOUT_LINES: usize = 3;
 
-/// Describes a node's exit. The first line gives the likely reason, because lists of runs show only that line.
+/// Describes a node's exit. `hint` is optional advice for the user. The likely cause goes on the first line, because
+/// Eddy shows only that line when it lists runs.
 pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<&str>) -> String {
     let NodeOutput { name, log, .. } = output;
     let mut report = format!(
@@ -21,6 +23,8 @@ pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<
     report.extend(likely_cause(&log.traces).map(|cause| format!(" {cause}")));
     report.extend(hint.map(|hint| format!("\n{hint}")));
     if log.recent_lines.is_empty() {
+        // `recent_lines` can be empty even if the log is not. It omits the lines in which the node merely reports its
+        // state or repeats a protocol message.
         report += if log.is_empty() {
             "\nIt wrote nothing to stderr."
         } else {
@@ -51,6 +55,8 @@ pub(crate) fn crash_cause_from_log(log: &str) -> Option<String> {
     likely_cause(&traces)
 }
 
+/// Returns a sentence that summarizes the latest stack trace in the log. If there is no stack trace, the sentence
+/// quotes the last unindented line.
 fn likely_cause(traces: &TraceDetector) -> Option<String> {
     match traces.latest_summary() {
         Some(trace) => Some(format!("Its last error: {trace}")),

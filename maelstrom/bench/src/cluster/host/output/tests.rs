@@ -1,4 +1,4 @@
-//! Tests of the output limits and of exit reports.
+//! Tests the limits on a node's stdout and stderr, and the *exit report* that describes why a node exited.
 
 use std::os::unix::process::ExitStatusExt;
 
@@ -15,7 +15,8 @@ fn new_outputs(node_count: usize) -> (TempDir, Outputs) {
     (directory, outputs)
 }
 
-/// Simulates a node that writes `log` to stderr and exits with status 2. Returns the reason that its exit report gives.
+/// Simulates a node that writes `log` to stderr and exits with status 2. Returns the part of the exit report that
+/// explains the exit.
 fn exit_reason(outputs: &mut Outputs, log: &str) -> String {
     outputs.reset_node(0);
     outputs
@@ -34,6 +35,7 @@ fn exit_reason(outputs: &mut Outputs, log: &str) -> String {
 #[test]
 fn line_length_limit_is_inclusive() {
     let (_directory, mut outputs) = new_outputs(1);
+    // `LINE_BYTES` is the maximum length of a line.
     let longest_line = vec![b'x'; LINE_BYTES.get() as usize];
     assert_eq!(outputs.push_stdout(0, &longest_line).unwrap(), [""; 0]);
     assert_eq!(
@@ -50,7 +52,8 @@ fn line_length_limit_is_inclusive() {
 fn unfinished_lines_of_all_nodes_share_one_limit() {
     let (_directory, mut outputs) = new_outputs(2);
     outputs.push_stdout(1, b"{\"src\"").unwrap();
-    // Simulate the unfinished lines of many other nodes.
+    // Simulate the unfinished lines of many other nodes. `BACKLOG_BYTES` is the shared limit. Leave room for 7 bytes:
+    // the 6 bytes that `n1` has written, and the next byte from `n0`.
     outputs.unfinished_bytes += BACKLOG_BYTES.get() as usize - 7;
     outputs.push_stdout(0, b"{").unwrap();
     let error = outputs.push_stderr(0, b"x", Duration::ZERO).unwrap_err();

@@ -22,20 +22,23 @@ const TRACE_PREFIXES: [&str; 9] = [
 /// Counts and summarizes the stack traces in a log.
 #[derive(Debug, Default)]
 pub(super) struct TraceDetector {
-    /// The number of traces and a one-line summary of the first trace, or `None` if there are none.
+    /// The number of traces, and a one-line summary of the first trace. This is `None` if no trace has been found.
     pub(super) count_and_first_summary: Option<(u64, String)>,
-    /// The first line of the latest trace, followed by the error message.
+    /// The first line of the latest trace. If the error message is on a later line, it is appended.
     latest_summary: Option<String>,
     /// Whether the latest trace's error message is still expected on a later line.
     awaits_message: bool,
-    /// The last unindented, nonempty line that is neither a state report (`state {…}`) nor an echoed protocol message.
-    /// If a stack frame follows, this line is the trace's error message.
+    /// The most recent line that could be an error message. If a stack frame comes next, this line starts a trace.
+    /// Indented and empty lines do not qualify. Neither do lines in which the node logs its state (`state {…}`) or a
+    /// message that it sent or received.
     last_unindented_line: String,
+    /// Whether the last line belonged to a trace. If so, a stack frame continues that trace instead of starting
+    /// another.
     is_in_stack: bool,
 }
 
 impl TraceDetector {
-    /// Processes the next line.
+    /// Processes the next line of the log.
     pub(super) fn scan_line(&mut self, line: &str) {
         let is_indented = line.starts_with([' ', '\t']);
         // JVM languages, C# and JavaScript print a stack frame as "   at function (file:line)".
@@ -46,6 +49,8 @@ impl TraceDetector {
             is_rust_panic || TRACE_PREFIXES.iter().any(|prefix| line.starts_with(prefix));
         if self.awaits_message && !is_indented && !line.trim().is_empty() {
             self.awaits_message = false;
+            // This line is the latest trace's error message, so append it to that trace's summary. If there has been
+            // only one trace, the first summary describes the same trace and is updated too.
             let first_summary = self
                 .count_and_first_summary
                 .as_mut()
@@ -78,12 +83,13 @@ impl TraceDetector {
         self.latest_summary.as_deref()
     }
 
-    /// Returns the last unindented, nonempty line that is neither a state report nor an echoed protocol message.
+    /// Returns the most recent line that could be an error message. See the field `last_unindented_line`.
     pub(super) fn last_unindented(&self) -> Option<&str> {
         Some(self.last_unindented_line.as_str()).filter(|line| !line.is_empty())
     }
 
-    /// Resets everything but the count and the first trace. Called when the node restarts.
+    /// Resets the detector, but keeps the trace count and the summary of the first trace. Called when the node
+    /// restarts.
     pub(super) fn reset_latest(&mut self) {
         *self = TraceDetector {
             count_and_first_summary: self.count_and_first_summary.take(),

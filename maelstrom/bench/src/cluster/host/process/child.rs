@@ -22,7 +22,7 @@ pub(super) enum Pipe {
     Stderr,
 }
 
-/// A node process, which is killed on drop.
+/// A node process. Dropping this value kills the process.
 pub(super) struct Process {
     pub(super) child: Child,
     stdin: ChildStdin,
@@ -32,14 +32,16 @@ pub(super) struct Process {
     /// The node's buffered input. The first `written_bytes` bytes have already been written to the pipe.
     input_buffer: Vec<u8>,
     written_bytes: usize,
-    /// Whether the program runs in a shell because it has no `#!` line.
+    /// Whether the program was started through a shell. That is the fallback for a script without a `#!` line.
     runs_in_shell: bool,
 }
 
 impl Process {
-    /// Starts a process with non-blocking pipes and the data directory `data_dir`. If `reports_state` is set, the node
-    /// is asked to report its state. The process inherits the working directory, so that its arguments can be relative
-    /// paths.
+    /// Starts a node process with non-blocking pipes. The node stores its data in `data_dir`. If `reports_state` is
+    /// true, an environment variable asks the node to report its internal state. The process inherits the working
+    /// directory, so relative paths in its arguments work.
+    ///
+    /// `reaper` is the cleanup script that kills leftover processes when the run ends.
     ///
     /// # Errors
     ///
@@ -58,8 +60,8 @@ impl Process {
                 .stdin(Stdio::piped())
                 .stdout(Stdio::piped())
                 .stderr(Stdio::piped())
-                // The node gets its own process group, so that its child processes die with it, and
-                // so that a Ctrl-C reaches this process and not the nodes.
+                // Give the node its own process group, so that its child processes can be killed with it. This also
+                // keeps a Ctrl-C in the terminal from reaching the node.
                 .process_group(0)
                 .spawn()
         };
@@ -118,7 +120,7 @@ impl Process {
             Ok(None) => descendants(self.process_group()),
             _ => Vec::new(),
         };
-        // Kill the whole group: a node may be a script that started the real program.
+        // Kill the whole process group, because a node may be a wrapper script that started the real program.
         let _ = rustix::process::kill_process_group(self.process_group(), Signal::KILL);
         let _ = self.child.kill();
         for descendant in descendants {
@@ -167,14 +169,14 @@ impl Process {
         }
     }
 
-    /// Returns a hint for this process's exit report, if there is one.
+    /// Returns a hint to show the user when this process exits. Only a program that ran in a shell has such a hint.
     pub(super) fn exit_hint(&self) -> Option<&'static str> {
         self.runs_in_shell.then_some(SHELL_HINT)
     }
 }
 
-/// Returns the descendants of a process, even if they have left its process group. This works only on Linux. On other
-/// systems, the result is empty, and a cleanup script (the [`Reaper`]) kills the descendants when the run ends.
+/// Returns the descendants of a process, including those that have left its process group. On systems other than Linux,
+/// the result is empty, and the [`Reaper`] kills the descendants when the run ends.
 fn descendants(root: Pid) -> Vec<Pid> {
     let mut pids = Vec::new();
     let mut unvisited = vec![root];
@@ -202,7 +204,7 @@ pub(super) enum Chunk<'a> {
     Eof,
 }
 
-/// Reads from a pipe, and drops the pipe at end of file.
+/// Reads from a pipe. At the end of the stream, closes the pipe and sets `pipe` to `None`.
 fn read_chunk<'a>(pipe: &mut Option<impl Read>, buffer: &'a mut [u8]) -> Chunk<'a> {
     let Some(reader) = pipe else {
         return Chunk::Empty;

@@ -1,4 +1,4 @@
-//! The command that starts a node, and error messages for programs that cannot be started.
+//! Builds the command that starts a node, and explains the error if the node's program cannot be started.
 
 use std::io::{BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -8,26 +8,26 @@ use anyhow::{Context, Result, bail};
 /// The maximum number of bytes read from a script's first line. The kernel's own limit for a `#!` line is lower.
 const MAX_FIRST_LINE_BYTES: u64 = 4096;
 
-/// The file extensions of compiled languages. If the user passes such a source file, the error suggests building it
-/// instead of running `chmod`.
+/// The extensions of source files in compiled languages. For such a file, the error message advises the user to build
+/// it. For other non-executable files, the advice is to run `chmod`.
 const SOURCE_EXTENSIONS: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp", "cs", "zig"];
 
-/// The shell that runs scripts without a `#!` line, as `execvp` does.
+/// If a script has no `#!` line, this shell runs it. `execvp` has the same fallback.
 pub(super) const SHELL: &str = "/bin/sh";
 
-/// The hint that is added to a node's exit report if the node's program was run by [`SHELL`].
+/// If [`SHELL`] ran a node's program and the node exits, this hint is added to the message that reports the exit.
 pub(in crate::cluster::host) const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
      language, begin it with a line such as #!/usr/bin/env python3.";
 
-/// The environment variable with the path of a node's data directory. The directory is empty when the run starts, and
-/// its files survive restarts. (Maelstrom has no data directories and does not kill nodes.)
+/// The environment variable that holds the path of a node's data directory. The directory is empty when the run starts,
+/// and its files survive restarts. (Maelstrom has no data directories and does not kill nodes.)
 const DATA_DIR_VAR: &str = "EDDY_DATA_DIR";
 
 /// The environment variable that asks a node to report its state; see [`NodeState`](crate::trace::NodeState).
 const STATE_VAR: &str = "EDDY_STATE";
 
-/// The environment variable that allows a node to report changes instead of full states. It is set even if Eddy does
-/// not set [`STATE_VAR`], because users may set `STATE_VAR` themselves.
+/// The environment variable that allows a node to report only the changes to its state. It is always set, because users
+/// may turn on state reports themselves by setting [`STATE_VAR`].
 const STATE_CHANGES_VAR: &str = "EDDY_STATE_CHANGES";
 
 /// The program that runs as a node, with its arguments.
@@ -40,7 +40,7 @@ pub struct Command {
 }
 
 impl Command {
-    /// Returns the command that runs `program`, a path relative to the working directory.
+    /// Returns the command that runs `program`. A relative path is resolved against the working directory.
     ///
     /// # Errors
     ///
@@ -56,8 +56,8 @@ impl Command {
                         "cannot run {display_path} (--bin); build it first, or correct the path"
                     );
                 }
-                // A bare name such as `echo` is rarely meant to refer to a program on the `PATH`. If there is such a
-                // program, suggest it but do not run it.
+                // A user who passes a bare name such as `echo` rarely means the program on the `PATH`. If the `PATH`
+                // has such a program, suggest it but do not run it.
                 let suggestion =
                     on_path(program).map(|path| format!(", such as {}", path.display()));
                 let example = suggestion.unwrap_or_default();
@@ -110,8 +110,8 @@ impl Command {
         }
     }
 
-    /// Returns whether the program is a text file without a `#!` line. The kernel refuses to run such a file, but a
-    /// shell can.
+    /// Returns whether the program is a text file without a `#!` line. The kernel refuses to execute such a file, but a
+    /// shell can run it.
     pub(in crate::cluster::host) fn lacks_shebang(&self) -> bool {
         let Ok(mut file) = std::fs::File::open(&self.program) else {
             return false;
@@ -123,8 +123,8 @@ impl Command {
     }
 }
 
-/// Returns a command with the environment of a node whose data directory is `data_dir`. If `reports_state` is set, the
-/// node is asked to report its state.
+/// Returns a command that runs `program` with the environment variables that a node needs. If `should_report_state` is
+/// true, these variables ask the node to report its state.
 pub(in crate::cluster::host) fn node_command(
     program: &Path,
     data_dir: &Path,

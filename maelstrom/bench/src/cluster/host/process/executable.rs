@@ -6,23 +6,23 @@ use std::io::Read;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// The target platform of a binary, named as in [`std::env::consts`].
+/// The platform that a binary was built for. The values use the same names as [`std::env::consts`].
 #[derive(Debug, PartialEq, Eq)]
 struct Target {
     os: &'static str,
-    /// The architecture, or `None` for Windows and macOS binaries, where it does not matter. Such a binary is ruled out
-    /// by its file format on other systems, and macOS translates code for another architecture.
+    /// The architecture, or `None` for Windows and macOS binaries. Their architecture does not matter: macOS translates
+    /// code that was built for another architecture, and other systems already reject the file format.
     arch: Option<&'static str>,
 }
 
-/// If a program was built for another platform, returns a message that names the platform and explains how to rebuild
-/// the program. Returns `None` if the program might run on this machine.
+/// Checks whether `program` was built for another platform. If so, returns a message that names the platform and
+/// explains how to rebuild the program. Returns `None` if the program might run on this machine.
 pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
     let mut header = Vec::new();
     let file = File::open(program).ok()?;
     file.take(64).read_to_end(&mut header).ok()?;
     let Target { os, arch } = parse_target(&header)?;
-    // Other Unix systems use ELF too.
+    // `parse_target` labels every ELF file as `linux`, but other Unix systems (except macOS) use ELF too.
     let is_native_format = os == OS || (os == "linux" && OS != "macos");
     if is_native_format && arch.is_none_or(|arch| arch == ARCH) || is_emulated(program) {
         return None;
@@ -38,8 +38,8 @@ pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
     ))
 }
 
-/// Returns the name that Go and Docker use for this machine's architecture. If Eddy itself runs under emulation, this
-/// differs from the architecture that Eddy was built for.
+/// Returns this machine's architecture, using the name that Go and Docker give it. The result is the hardware's
+/// architecture even if this test harness runs under emulation.
 pub(in crate::cluster::host) fn go_arch() -> &'static str {
     match native_arch().unwrap_or(ARCH) {
         "x86_64" => "amd64",
@@ -48,8 +48,8 @@ pub(in crate::cluster::host) fn go_arch() -> &'static str {
     }
 }
 
-/// Reads the architecture from the kernel, because `uname` reports the emulated architecture under Rosetta and similar
-/// emulators.
+/// Asks the kernel for the hardware's architecture. `uname` is unsuitable, because under an emulator such as Rosetta it
+/// reports the emulated architecture.
 fn native_arch() -> Option<&'static str> {
     if OS == "macos" {
         // This sysctl key exists only on Apple silicon.
@@ -74,7 +74,7 @@ fn os_name(os: &str) -> &str {
     }
 }
 
-/// Returns the target platform of an ELF, Mach-O or PE file with this header.
+/// Determines the target platform from the first bytes of an ELF, Mach-O or PE file. Returns `None` for other files.
 fn parse_target(header: &[u8]) -> Option<Target> {
     let (os, arch) = match header {
         [0x7f, b'E', b'L', b'F', ..] => {
@@ -88,19 +88,21 @@ fn parse_target(header: &[u8]) -> Option<Target> {
             };
             ("linux", Some(arch))
         }
-        // Universal binaries and Java class files share a magic number. The next field tells them apart: it is a small
-        // architecture count in a binary, and a version of at least 45 in a class file.
+        // A universal macOS binary and a Java class file both start with `CA FE BA BE`. The next four bytes tell them
+        // apart. A universal binary stores a small count of architectures there, and a class file stores a version of
+        // at least 45.
         [0xce | 0xcf, 0xfa, 0xed, 0xfe, ..] | [0xca, 0xfe, 0xba, 0xbe, 0, 0, 0, ..45, ..] => {
             ("macos", None)
         }
+        // Require a NUL byte, because a text file could also start with `MZ`.
         [b'M', b'Z', ..] if header.contains(&0) => ("windows", None),
         _ => return None,
     };
     Some(Target { os, arch })
 }
 
-/// Returns whether Linux can run a foreign binary anyway, through QEMU, Rosetta or WSL. Containers hide the list of
-/// supported formats, so the only way to find out is to try.
+/// Returns whether Linux can run a binary for another platform through QEMU, Rosetta or WSL. The kernel's list of
+/// supported binary formats is hidden inside containers, so the only way to find out is to start the program.
 fn is_emulated(program: &Path) -> bool {
     if OS != "linux" {
         return false;

@@ -1,17 +1,18 @@
-//! Checks this process's memory use against `ulimit -v`.
+//! Checks that the test harness stays well below its memory limit (`ulimit -v`).
 //!
-//! A run's history is kept in memory and has no fixed size limit, because the available memory varies between machines.
-//! A failed allocation would abort Eddy without a report, so the run is stopped before that happens.
+//! The harness keeps a run's whole history in memory. The history has no fixed size limit, because the available memory
+//! varies between machines. If an allocation failed, the harness would abort without a report. This check stops the run
+//! before that can happen.
 
 use anyhow::{Result, bail};
 use rustix::process::{Resource, getrlimit};
 
-/// The run may use `1 / ADDRESS_SPACE_DIVISOR` of the address space. The rest is for checking the history, rendering
-/// the reports, and memory that the allocator reserves but does not use.
+/// A run may use only a quarter of the memory limit. The rest is needed to check the history and to render the reports,
+/// and for address space that the allocator reserves but does not use.
 const ADDRESS_SPACE_DIVISOR: u64 = 4;
 
-/// Returns an error if the address space is limited and the run has used up its share. The check is skipped on systems
-/// without `/proc`.
+/// Returns an error if the resident memory of this process exceeds the run's share of the limit. Always succeeds if
+/// there is no limit, or if the system has no `/proc`.
 pub(super) fn check_usage() -> Result<()> {
     if let Some(limit) = getrlimit(Resource::As).current
         && let Some(resident) = resident_bytes()

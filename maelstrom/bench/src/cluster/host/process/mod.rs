@@ -39,21 +39,22 @@ pub use waker::Waker;
 /// The interval between checks for exited processes.
 const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The number of events after which the nodes' input is flushed, even if more events are queued.
+/// The maximum number of events that `wait` returns between two flushes of the nodes' input.
 const EVENTS_PER_FLUSH: usize = 256;
 
-/// The number of bytes read from a pipe at a time. Each poll reads one chunk, so that a node that writes endlessly does
-/// not starve the others.
+/// The size of a *chunk*, which is the number of bytes that are read from a pipe at a time. Each call to `poll` reads
+/// only one chunk per pipe, so that a node that writes endlessly does not starve the other nodes.
 const CHUNK_BYTES: usize = 1 << 16;
 
-/// The maximum number of chunks read from each pipe of an exited node. A child of the node may still be writing.
+/// The maximum number of chunks to read from each pipe after a node has exited. The limit is needed because a child
+/// process of the node may keep writing to the pipe.
 const MAX_FINAL_CHUNKS: usize = 64;
 
-/// How long to wait for killed processes when the host is dropped.
+/// How long a `ProcessHost` that is being dropped waits for its killed processes to exit.
 const REAP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The number of file descriptors per node: three pipes, a log file, and two more that are needed while the node is
-/// spawned.
+/// The number of file descriptors per node: three for pipes, one for the log file, and two for temporary use while the
+/// node is spawned.
 const FDS_PER_NODE: u64 = 6;
 
 /// The number of file descriptors that this process needs for everything else.
@@ -62,21 +63,24 @@ const RESERVED_FDS: u64 = 128;
 /// Runs one process for each node.
 pub struct ProcessHost {
     command: Command,
+    /// The time at which this host was created.
     origin: Instant,
-    /// The run's clock, which drives network latencies, client timeouts, the workload and the history's timestamps.
-    /// `set_pace` can slow or stop this clock. It does not affect the node processes, which use the system's clocks.
+    /// The run's clock. It drives network latencies, client timeouts, the workload and the history's timestamps.
+    /// `set_pace` can slow or stop this clock. The node processes are not affected, because they use the system's
+    /// clocks.
     clock: Clock,
     nodes: Vec<Node>,
-    /// Killed processes that have not exited yet. A process can remain in the kernel for a while.
+    /// The processes that have been killed but have not exited yet. The kernel can take a while to terminate a process.
     killed_processes: Vec<Process>,
     events: VecDeque<Event>,
     events_since_flush: usize,
     next_exit_check: Instant,
     buffer: Box<[u8]>,
     outputs: Outputs,
-    /// The number of input bytes that were unread at the last flush or have been added since.
+    /// The total size of the *backlog*: the nodes' input that has not been written to their pipes yet. Each flush
+    /// recomputes this number, and each delivered line increases it.
     unread_bytes: usize,
-    /// Whether a line was discarded because the unread input exceeded [`BACKLOG_BYTES`]. If so, the next call to `wait`
+    /// Whether a line was discarded because the backlog exceeded [`BACKLOG_BYTES`]. If so, the next call to `wait`
     /// aborts the run.
     is_overloaded: bool,
     interrupts: Interrupts,
@@ -84,7 +88,7 @@ pub struct ProcessHost {
     wake_receiver: Option<WakeReceiver>,
     /// The script that kills leftover node processes after the run, or `None` if it could not be started.
     reaper: Option<Reaper>,
-    /// Whether nodes are asked to report their state.
+    /// Whether nodes are asked to report their internal state.
     watches_states: bool,
     /// When this flag is set, the run ends as if it were interrupted.
     is_canceled: Arc<AtomicBool>,
@@ -97,8 +101,8 @@ struct Node {
 }
 
 impl ProcessHost {
-    /// Creates a host for the nodes with the given names. A node's stderr goes to `<log_dir>/<node>.log`, and its data
-    /// directory is `<log_dir>/../node-data/<node>`; see [`file_names`].
+    /// Creates a host for the nodes with the given names. Each node's stderr goes to `<log_dir>/<node>.log`, and each
+    /// node's data directory is `<log_dir>/../node-data/<node>`. [`file_names`] derives `<node>` from the node's name.
     ///
     /// # Errors
     ///
@@ -146,19 +150,20 @@ impl ProcessHost {
         self
     }
 
-    /// Sets whether nodes are asked to report their state, through the environment variable `EDDY_STATE`.
+    /// Sets whether nodes are asked to report their internal state. The host asks by setting the environment variable
+    /// `EDDY_STATE`.
     pub fn watch_states(mut self, watches_states: bool) -> ProcessHost {
         self.watches_states = watches_states;
         self
     }
 
-    /// Ends the run with [`Interrupted`] once another thread sets this flag.
+    /// Registers a cancellation flag. When another thread sets the flag, the run ends with [`Interrupted`].
     pub fn cancel_on(mut self, is_canceled: Arc<AtomicBool>) -> ProcessHost {
         self.is_canceled = is_canceled;
         self
     }
 
-    /// Returns a waker with which other threads can interrupt this host's wait.
+    /// Returns a waker, which other threads can use to make `wait` return early.
     ///
     /// # Errors
     ///
@@ -192,7 +197,7 @@ impl ProcessHost {
         }
     }
 
-    /// Returns an error if the nodes have left more input unread than the limit allows.
+    /// Returns an error if the backlog has exceeded its limit.
     fn check_backlog(&self) -> Result<()> {
         let unread_bytes_of = |node: &&Node| node.process.as_ref().map(Process::unread_bytes);
         if self.is_overloaded
@@ -207,7 +212,7 @@ impl ProcessHost {
         Ok(())
     }
 
-    /// Waits until a pipe is ready or the deadline `until` passes, and then reads from the ready pipes.
+    /// Waits until a pipe is ready or the run's clock reaches `until`. Then reads from the ready pipes.
     fn poll(&mut self, until: Option<Duration>) -> Result<()> {
         // Wake up often enough to notice a process that exited but left its pipes open.
         let max_wait = EXIT_CHECK_INTERVAL * 10;
@@ -229,7 +234,7 @@ impl ProcessHost {
                 });
             }
         }
-        // Add the waker last, so that `fds` and `pipes` have matching indices.
+        // The wakeup pipe has no entry in `pipes`. Add it last, so that the other indices in `fds` still match `pipes`.
         fds.extend(self.wake_receiver.as_ref().map(WakeReceiver::poll_fd));
         match rustix::event::poll(&mut fds, Some(&timeout)) {
             Ok(_) | Err(rustix::io::Errno::INTR) => {}
@@ -261,7 +266,7 @@ impl ProcessHost {
         let chunk = process.read(pipe, &mut self.buffer);
         let event = |line| Event::Line { node, line };
         match (pipe, &chunk) {
-            // Stdin needs no action here, because every wait flushes the node's input.
+            // Stdin needs no action here, because `wait` flushes the node's input.
             (Pipe::Stdin, _) | (_, Chunk::Empty) => {}
             (Pipe::Stdout, Chunk::Bytes(bytes)) => {
                 let lines = self.outputs.push_stdout(node, bytes)?;
@@ -273,13 +278,14 @@ impl ProcessHost {
             (Pipe::Stderr, Chunk::Bytes(bytes)) => self.outputs.push_stderr(node, bytes, now)?,
             (Pipe::Stderr, Chunk::Eof) => self.outputs.end_stderr(node, now),
         }
+        // Make `wait` return, so that its caller can collect the new stderr lines.
         if pipe == Pipe::Stderr && self.outputs.has_stderr() {
             self.events.push_back(Event::Woken);
         }
         Ok(matches!(chunk, Chunk::Bytes(_)))
     }
 
-    /// Reads the remaining output in a pipe of an exited node.
+    /// Reads the output that an exited node has left in a pipe.
     fn drain(&mut self, node: usize, pipe: Pipe) -> Result<()> {
         for _ in 0..MAX_FINAL_CHUNKS {
             if !self.read(node, pipe)? {
@@ -333,7 +339,7 @@ impl ProcessHost {
         });
     }
 
-    /// Removes killed processes that have exited.
+    /// Removes a process from `killed_processes` once it has exited.
     fn reap_killed_processes(&mut self) {
         let reaper = &mut self.reaper;
         self.killed_processes.retain_mut(|process| {
@@ -360,8 +366,9 @@ impl Host for ProcessHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        // Check for an interrupt here, because thousands of nodes take a while to start. Skip the check if the host has
-        // a waker: the cluster is then interactive, and handles interrupts only in `wait`.
+        // Starting thousands of nodes takes a while, so check for an interrupt (such as Ctrl-C) before each start. Skip
+        // the check if the host has a waker. Only an interactive cluster has a waker, and such a cluster handles
+        // interrupts only in `wait`.
         if self.interrupts.arrived() && self.wake_receiver.is_none() {
             return Err(Interrupted.into());
         }
@@ -468,7 +475,8 @@ impl Drop for ProcessHost {
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     fn drop(&mut self) {
         for node in 0..self.nodes.len() {
-            // Ignore errors: once the run is over, it does not matter if a node is already down or exceeds a limit.
+            // Ignore errors. `kill` fails if the node is already down or its output exceeds a limit, and neither
+            // matters after the run.
             let _ = self.kill(node);
         }
         let deadline = Instant::now() + REAP_TIMEOUT;
@@ -480,7 +488,8 @@ impl Drop for ProcessHost {
     }
 }
 
-/// Raises the open file limit so that `node_count` nodes can run, as far as the system allows.
+/// Raises the limit on open files to the number that `node_count` nodes need, or to the system's maximum if that is
+/// lower.
 pub fn raise_file_limit(node_count: usize) {
     let required_fds = node_count as u64 * FDS_PER_NODE + RESERVED_FDS;
     let mut limit = rustix::process::getrlimit(Resource::Nofile);

@@ -1,11 +1,12 @@
-//! Kills every process that the nodes started, no matter how this process exits.
+//! Kills the nodes and every process that they started, no matter how the test harness exits.
 //!
-//! Each node runs in its own process group, so a SIGKILL sent to this process (by the OOM killer, for example) does not
-//! reach the nodes. A small shell script reads the list of groups from a pipe. The pipe closes when this process exits,
-//! and the script then kills the remaining groups.
+//! Each node runs in its own process group. If the harness gets a SIGKILL (from the OOM killer, for example), the nodes
+//! therefore keep running. To stop them, the harness starts a small shell script and sends it the ID of each process
+//! group through a pipe. The pipe closes when the harness exits, and the script then kills the remaining groups.
 //!
-//! A child that calls `setsid` leaves its node's group, and a daemon also leaves the node's process tree. Both keep
-//! their environment variables, so the script also kills every process that has inherited the run's [`RUN_ID_VAR`].
+//! A node's child process can leave the node's group by calling `setsid`. A daemon even leaves the node's process tree.
+//! Such processes keep their environment variables, so the script also kills every process whose [`RUN_ID_VAR`]
+//! variable holds this run's ID.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -18,10 +19,12 @@ use crate::seed::Seed;
 /// The environment variable whose value identifies the processes of one run.
 pub(super) const RUN_ID_VAR: &str = "EDDY_RUN_ID";
 
-/// The cleanup script. It reads the lines `+ GROUP` and `- GROUP`, which add and remove a process group. At the end of
-/// its input, it kills the groups that were not removed, and the processes whose variable `$1` has the value `$2`. On
-/// Linux, only processes that started after the script are examined. A process may fork while the script is killing it,
-/// so the search is repeated.
+/// The cleanup script. Its arguments are the name and the value of the environment variable that marks the run's
+/// processes. Each input line is `+ GROUP` or `- GROUP`, and adds a process group to a list or removes it.
+///
+/// At the end of its input, the script kills the listed groups. It then searches for marked processes and kills them
+/// too. On Linux, the search skips processes that are older than the script. The search is repeated, because a process
+/// may fork just before it is killed.
 const SCRIPT: &str = r#"
 trap '' INT TERM HUP
 name=$1 value=$2 groups=' '
@@ -58,7 +61,7 @@ pub(super) struct Reaper {
 }
 
 impl Reaper {
-    /// Starts the script. Returns `None` if there is no shell, in which case leftover processes are not cleaned up.
+    /// Starts the script. Returns `None` if there is no shell. In that case, nothing will clean up leftover processes.
     pub(super) fn start() -> Option<Reaper> {
         let [high, low] = [Seed::from_entropy().0, Seed::from_entropy().0];
         let run_id = format!("{}-{high:08x}{low:08x}", std::process::id());
@@ -84,12 +87,13 @@ impl Reaper {
         &self.run_id
     }
 
-    /// Adds a process group.
+    /// Adds a process group to the script's kill list.
     pub(super) fn add(&mut self, group: Pid) {
         self.write_change('+', group);
     }
 
-    /// Removes a process group that has exited, because its ID may be reused.
+    /// Removes a process group from the script's kill list. Call this when the group has exited, because an unrelated
+    /// group may later get the same ID.
     pub(super) fn remove(&mut self, group: Pid) {
         self.write_change('-', group);
     }
@@ -105,6 +109,7 @@ impl Reaper {
 
 impl Drop for Reaper {
     fn drop(&mut self) {
+        // Closing the pipe makes the script kill the processes and exit.
         self.script_stdin = None;
         let _ = self.child.wait();
     }

@@ -1,10 +1,12 @@
 //! Handles Ctrl-C (SIGINT) and SIGTERM.
 //!
-//! While an [`Interrupts`] guard exists, a signal requests a graceful shutdown: the run stops, and its history is
-//! checked and saved. Signals within [`DEBOUNCE_WINDOW`] of the first signal are treated as one request, because the
-//! `timeout` command signals both a program and its process group, and users often press Ctrl-C repeatedly. A later
-//! signal terminates this process, because the user does not want to wait for the analysis. If no guard exists, every
-//! signal terminates the process.
+//! While an [`Interrupts`] guard exists, the first signal is a *shutdown request*: the run stops gracefully, and its
+//! history is checked and saved. Further signals within [`DEBOUNCE_WINDOW`] count as part of the same request. Such
+//! bursts are common. The `timeout` command sends one signal to a program and another to its process group, and users
+//! often press Ctrl-C repeatedly.
+//!
+//! A signal after that window is a second shutdown request. The user evidently does not want to wait for the check, so
+//! this process terminates. If no guard exists, every signal terminates the process.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -16,11 +18,11 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::{flag, low_level};
 
-/// The period after a signal during which further signals are ignored.
+/// The period after the first signal of a shutdown request during which further signals are ignored.
 const DEBOUNCE_WINDOW: Duration = Duration::from_secs(1);
 
-/// The state of the signal handlers. It is global because the handlers stay installed until the process exits. Removing
-/// a handler would not restore the default action, and the signal would then be ignored.
+/// The state of the signal handlers. It is global because the handlers must stay installed until the process exits.
+/// Removing a handler would leave the signal ignored instead of restoring its default action.
 struct Handlers {
     /// Whether a signal arrived. The signal handler sets this flag directly, so that the flag is already set when an
     /// interrupted system call returns.
@@ -32,9 +34,10 @@ struct Handlers {
 struct State {
     /// The number of live [`Interrupts`] guards.
     guard_count: usize,
-    /// The time of the first signal of the latest shutdown request, or `None` if there has been no request.
+    /// When the latest shutdown request began, or `None` if there has been no request.
     requested_at: Option<Instant>,
-    /// Whether the last shutdown request was handled, so that the next signal counts as a first request again.
+    /// Whether the latest shutdown request has been handled. If so, the next request counts as a first request again,
+    /// and does not terminate the process.
     is_handled: bool,
     exit_hook: Option<ExitHook>,
 }
@@ -68,6 +71,7 @@ impl Interrupts {
             return false;
         }
         let state = self.0.state();
+        // If the latest request has been handled, ignore any further signals within its debounce window.
         let requested_at = state.requested_at.filter(|_| state.is_handled);
         requested_at.is_none_or(|requested_at| requested_at.elapsed() >= DEBOUNCE_WINDOW)
     }
@@ -80,13 +84,14 @@ impl Interrupts {
     /// Runs `work` without letting a second shutdown request interrupt it. Removes the callback that was set with
     /// [`set_exit_hook`](Interrupts::set_exit_hook).
     pub fn run_uninterrupted<T>(&self, work: impl FnOnce() -> T) -> T {
+        // Hold the lock until `work` returns. `Handlers::handle` needs the lock before it can terminate the process.
         let mut state = self.0.state();
         state.exit_hook = None;
         work()
     }
 
-    /// Marks the pending shutdown request as handled, so that the process continues. The next signal counts as a first
-    /// request again.
+    /// Marks the pending shutdown request as handled. Call this if the process keeps running after the request. The
+    /// next request then counts as a first request again.
     pub fn mark_handled(&self) {
         let mut state = self.0.state();
         state.is_handled = true;

@@ -1,4 +1,5 @@
-//! Lets other threads wake the host.
+//! Lets other threads wake the *host*, the component that runs the node processes and waits for their output. While it
+//! waits, the host also polls a *wakeup pipe*, so any write to that pipe wakes it.
 
 use std::io::{PipeReader, PipeWriter, Read, Write};
 use std::sync::Arc;
@@ -6,14 +7,14 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags};
 
-/// Interrupts a host's wait from another thread. Clones wake the same host.
+/// A handle with which another thread can interrupt the host's wait. All clones of a handle wake the same host.
 #[derive(Clone, Debug)]
 pub struct Waker(Arc<PipeWriter>);
 
 impl Waker {
     /// Interrupts the current wait, or the next wait if the host is not waiting.
     pub fn wake(&self) {
-        // Errors are harmless: a full pipe already wakes the host, and a closed pipe means that the host is gone.
+        // Ignore errors. If the pipe is full, a wakeup is already pending. If it is closed, the host is gone.
         let _ = (&*self.0).write(&[0]);
     }
 }

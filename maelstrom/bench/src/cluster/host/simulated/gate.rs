@@ -1,5 +1,5 @@
-//! A wrapper around a node's future that can pause the node, record its panic, and stop it if it **spins** (keeps
-//! waking up without letting virtual time advance).
+//! Wraps the future of a simulated node. The wrapper can pause the node and record a panic. It also stops the node if
+//! the node *spins* (keeps waking up without letting virtual time advance).
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::pin::Pin;
@@ -10,11 +10,11 @@ use std::task::{Poll, Waker};
 use super::heartbeat::Heartbeat;
 use crate::panics;
 
-/// The maximum number of polls of a node at one instant of virtual time. A node that needs more is spinning. Even a
-/// node that receives messages from hundreds of peers at once stays below this limit.
+/// How many times a node may be polled at one instant of virtual time. A node that exceeds this limit is considered to
+/// be spinning. The limit is high enough for a node that receives messages from hundreds of peers at once.
 pub(super) const MAX_POLLS_PER_INSTANT: u64 = 100_000;
 
-/// Controls whether a node may run.
+/// Controls whether a node may run. The node is paused while its gate is closed.
 #[derive(Default)]
 pub(super) struct Gate {
     is_closed: Cell<bool>,
@@ -55,13 +55,16 @@ impl SpinDetector {
     }
 }
 
-/// A node's future. It is not polled while its gate is closed, or once the node is detected to be spinning.
+/// A wrapper around a node's future. It polls the inner future only while the gate is open and the node is not
+/// spinning.
 pub(super) struct GatedFuture<F> {
     pub(super) node: usize,
     pub(super) gate: Rc<Gate>,
     pub(super) spin_detector: Rc<SpinDetector>,
+    /// Tells a watchdog thread when each poll begins and ends, so that the watchdog can detect a poll that never
+    /// returns.
     pub(super) heartbeat: Arc<Heartbeat>,
-    /// The first panic of any node, with the node's index.
+    /// The first panic in the cluster, as a pair of the node's index and the panic message. All nodes share this cell.
     pub(super) panic: Rc<OnceCell<(usize, String)>>,
     /// The sequence number of the instant in which this future was last polled.
     pub(super) instant: u64,
@@ -84,7 +87,7 @@ impl<F: Future> Future for GatedFuture<F> {
         }
         self.poll_count += 1;
         if self.poll_count > MAX_POLLS_PER_INSTANT {
-            // Stop polling the node, so that the host regains control and can report the node.
+            // Stop polling the node, so that the simulator regains control and can report that the node spins.
             self.spin_detector.spinning_node.set(Some(self.node));
             return Poll::Pending;
         }

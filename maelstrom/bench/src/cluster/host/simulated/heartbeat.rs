@@ -1,12 +1,13 @@
 //! Detects a simulated node that never yields.
 //!
-//! A node in an endless loop without `.await` blocks its thread, and nothing can interrupt it. A watchdog thread
-//! therefore monitors all simulated hosts in the process. When a single poll of a node takes too long, the watchdog
-//! reports the node. Once all remaining hosts are stuck in this way, the watchdog exits the process, which would
-//! otherwise hang.
+//! A *host* runs all nodes of one simulation on one thread, and a process may contain several hosts. A node in an
+//! endless loop without `.await` blocks its host's thread, and nothing can interrupt it. A watchdog thread therefore
+//! monitors all hosts in the process. When a single poll of a node takes too long, the watchdog prints the node's name.
+//! Once every host that is still running is stuck in this way, the watchdog exits the process, which would otherwise
+//! hang.
 //!
-//! The watchdog counts its checks instead of reading a clock, so that time during which the whole process is suspended
-//! does not count against a node.
+//! The watchdog measures time by counting its periodic checks instead of reading a clock. If the whole process is
+//! suspended, the checks pause too, so a node does not appear stuck afterward.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,29 +19,32 @@ use crate::seed::Seed;
 /// The interval between the watchdog's checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The number of checks (30 s) after which a poll is considered endless. Polls normally take microseconds.
+/// A poll is considered endless if it lasts for more than this many checks (30 s in total). Polls normally take
+/// microseconds.
 const MAX_POLL_CHECKS: u32 = 15;
 
-/// The number of checks (10 s) for which all remaining hosts must be stuck before the process exits.
+/// The process exits once all hosts have been stuck for more than this many checks (10 s in total).
 const GRACE_CHECKS: u32 = 5;
 
 /// The exit status when the watchdog ends the process. It matches the status of a test that panicked.
 const EXIT_STATUS: i32 = 101;
 
-/// The progress of one host's nodes, shared with the watchdog.
+/// The polling activity of one host. The host updates it, and the watchdog reads it.
 #[derive(Debug)]
 pub(super) struct Heartbeat {
     seed: Seed,
+    /// The names of the host's nodes.
     names: Vec<String>,
     /// Incremented at the start and at the end of each poll, so the value is odd during a poll.
     poll_counter: AtomicU64,
-    /// The node that is being polled, or was polled last.
+    /// The index of the node that is being polled, or was polled last.
     node: AtomicU64,
 }
 
 /// The watchdog's record of a host.
 struct WatchedHost {
     heartbeat: Weak<Heartbeat>,
+    /// The value of the heartbeat's `poll_counter` at the last check.
     poll_counter: u64,
     /// The number of checks since `poll_counter` last changed.
     checks_without_progress: u32,
@@ -55,8 +59,8 @@ impl Heartbeat {
         static START_WATCHDOG: Once = Once::new();
         START_WATCHDOG.call_once(|| {
             let builder = std::thread::Builder::new().name("eddy watcher".to_owned());
-            // Ignore a failure to spawn the watchdog. An endless loop then hangs the process, but everything else
-            // works.
+            // Ignore a failure to spawn the watchdog. Simulations work without it, except that an endless loop hangs
+            // the process.
             let _ = builder.spawn(run_watchdog);
         });
         let (heartbeat, watched_host) = Heartbeat::new(seed, names);
@@ -97,8 +101,8 @@ impl Heartbeat {
              loop, or blocks its thread\n",
             (CHECK_INTERVAL * MAX_POLL_CHECKS).as_secs()
         );
-        // Write directly to stderr, because the test harness keeps captured output until the test
-        // ends. Ignore a closed stderr.
+        // Write directly to stderr, because `cargo test` captures `eprintln!` output until the test ends, and a stuck
+        // test never ends. Ignore the error if stderr is closed.
         let _ = std::io::stderr().write_all(text.as_bytes());
     }
 }
@@ -127,8 +131,8 @@ fn run_watchdog() {
 }
 
 impl WatchedHost {
-    /// Checks whether the host is making progress, and reports it if it is stuck. Returns false if the host has been
-    /// dropped.
+    /// Checks whether the host is making progress, and prints a message when the host becomes stuck. Returns whether
+    /// the host still exists.
     fn check(&mut self) -> bool {
         let Some(heartbeat) = self.heartbeat.upgrade() else {
             return false;

@@ -1,12 +1,14 @@
-//! Detects when all tasks are idle.
+//! Detects when all tasks of a simulation are idle.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Waker;
 
-/// Detects when all tasks are idle. Tokio calls a hook just before it parks its thread and advances the paused clock.
-/// Waking a task from that hook keeps the clock from advancing. Tokio does not document that the hook runs before the
-/// clock advances, so a test of the simulated host checks this.
+/// Wakes a waiting task as soon as all tasks are idle, before simulated time advances.
+///
+/// When all tasks are idle, Tokio parks its thread and advances the paused clock. Just before parking, Tokio runs a
+/// hook, which calls `record_idle`. If the hook wakes a task, the clock does not advance. Tokio does not document that
+/// the hook runs before the clock advances, so one of the simulated host's tests verifies that order.
 #[derive(Default)]
 pub(super) struct IdleDetector {
     was_idle: AtomicBool,
@@ -14,8 +16,8 @@ pub(super) struct IdleDetector {
 }
 
 impl IdleDetector {
-    /// Resets the detector and registers `waker`, which is woken the next time that all tasks are idle. `None` turns
-    /// detection off.
+    /// Resets the detector and registers `waker`, which will be woken when all tasks are next idle. Passing `None`
+    /// turns detection off.
     pub(super) fn arm(&self, waker: Option<Waker>) {
         self.was_idle.store(false, Ordering::Relaxed);
         *self.waker() = waker;

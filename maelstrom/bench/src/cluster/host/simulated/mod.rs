@@ -1,11 +1,13 @@
-//! Runs nodes as in-process tasks, in virtual time.
+//! Runs nodes as in-process tasks, in virtual time. This is one implementation of `Host`, the component that starts,
+//! pauses and kills nodes.
 //!
 //! All nodes run in one tokio runtime with a paused clock. The clock is frozen while any node has work to do, and jumps
-//! to the next timer when all nodes are idle. Seconds of virtual time take milliseconds, and the same seed gives the
-//! same run.
+//! to the next timer when all nodes are idle. Several seconds of virtual time therefore pass in milliseconds of real
+//! time, and the same seed gives the same run.
 //!
 //! Tokio's timers have millisecond resolution, but the events of a run have nanosecond timestamps. The host therefore
-//! tracks the exact time of the latest event separately. Tokio's clock is at most one millisecond ahead of that time.
+//! keeps its own *exact time*, which is the timestamp of the latest event. Tokio's clock can be up to one millisecond
+//! ahead of the exact time.
 
 mod gate;
 mod heartbeat;
@@ -43,8 +45,9 @@ const EPOCH: Duration = Duration::from_secs(1_704_067_200);
 /// The maximum number of lines that one node may write at one instant of virtual time.
 const MAX_LINES_PER_INSTANT: u64 = 100_000;
 
-/// The maximum number of bytes to queue for the nodes before letting them run. In a large cluster, the setup requests
-/// of all nodes are due at the same instant, and would take more memory than the rest of the run.
+/// The maximum number of input bytes that the host queues before it lets the nodes read them. At the start of a run,
+/// the requests that initialize the nodes are all due at the same instant. In a large cluster, queuing them all would
+/// take more memory than the rest of the run.
 const MAX_UNREAD_BYTES: usize = 1 << 20;
 
 /// The deadline to use when nothing is due. It is later than the end of any run.
@@ -52,7 +55,7 @@ const FAR_FUTURE: Duration = Duration::from_secs(365 * 86_400);
 
 type Task = Pin<Box<dyn Future<Output = Result<()>>>>;
 
-/// Creates nodes. A node that was killed is created again when it is restarted.
+/// Creates nodes. The host calls the factory each time it starts or restarts a node.
 #[derive(Clone)]
 pub struct NodeFactory(Rc<dyn Fn(Link, Seams) -> Task>);
 
@@ -70,14 +73,16 @@ impl NodeFactory {
 
 /// Runs nodes inside this process, in virtual time.
 pub struct SimulatedHost {
-    /// The nodes' tasks. A `LocalRuntime` would not work here: tasks spawned by a node would not belong to the node's
-    /// own task set, so they would neither pause nor end with the node.
+    /// The nodes' tasks. Each node also has a nested `LocalSet`, so the tasks that a node spawns pause and end together
+    /// with the node. With a `LocalRuntime`, those tasks would run independently of the node.
     tasks: LocalSet,
     runtime: Runtime,
     idle_detector: Arc<IdleDetector>,
+    /// Detects a node that *spins*: it keeps waking up without letting virtual time advance.
     spin_detector: Rc<SpinDetector>,
+    /// Lets a watchdog thread detect a node that never yields.
     heartbeat: Arc<Heartbeat>,
-    /// The first panic of any node, with the node's index.
+    /// The index of the first node that panicked, and a description of the panic.
     panic: Rc<OnceCell<(usize, String)>>,
     factory: NodeFactory,
     seed: Seed,
@@ -91,6 +96,7 @@ pub struct SimulatedHost {
     output_sender: mpsc::UnboundedSender<Output>,
     /// The start of the run, on tokio's clock.
     origin: Instant,
+    /// The exact time, measured from the start of the run.
     now: Duration,
     /// The number of lines that each node has written since the clock last advanced.
     lines_this_instant: Vec<u64>,
@@ -98,9 +104,9 @@ pub struct SimulatedHost {
     unread_bytes: usize,
     /// Whether to print the nodes' log lines.
     verbose: bool,
-    /// The lines logged since the clock last advanced, stamped with tokio's time.
+    /// The lines logged since the clock last advanced. Their timestamps still come from tokio's clock.
     pending_log_lines: Rc<RefCell<Vec<StderrLine>>>,
-    /// Earlier log lines, stamped with the exact time.
+    /// Earlier log lines, whose timestamps have been corrected to the exact time.
     log_lines: Vec<StderrLine>,
 }
 
@@ -108,6 +114,7 @@ pub struct SimulatedHost {
 struct Node {
     incarnation: u64,
     input_sender: mpsc::UnboundedSender<Vec<u8>>,
+    /// The node's future is polled only while this gate is open.
     gate: Rc<Gate>,
 }
 
@@ -155,13 +162,15 @@ impl SimulatedHost {
         self
     }
 
-    /// Sets whether nodes report their state. The setting applies to all nodes that later start on this thread.
+    /// Sets whether nodes report their internal state for display. The setting applies to every node that starts on
+    /// this thread from now on.
     pub fn watch_states(self, watches_states: bool) -> SimulatedHost {
         glomers::watch_states(watches_states);
         self
     }
 
-    /// Corrects the timestamps of the pending log lines to the exact time, which can be slightly behind tokio's clock.
+    /// Moves the pending log lines to `log_lines`. Tokio's clock can be slightly ahead, so each timestamp is capped at
+    /// the exact time.
     fn finalize_log_timestamps(&mut self) {
         let now = self.now;
         let mut pending_log_lines = self.pending_log_lines.borrow_mut();
@@ -172,12 +181,13 @@ impl SimulatedHost {
             }));
     }
 
-    /// Runs a future, such as a fault script, alongside the nodes and on their clock.
+    /// Runs a future alongside the nodes, in the same virtual time. An example is a script that injects faults.
     pub fn spawn(&self, script: impl Future<Output = ()> + 'static) {
         self.tasks.spawn_local(script);
     }
 
-    /// Runs the tasks until all are idle or, if `stop_at_output` is set, until a node produces output.
+    /// Runs the tasks until all are idle, and then returns `None`. If `stop_at_output` is set, returns early with the
+    /// first output of any node.
     fn run_tasks(&mut self, stop_at_output: bool) -> Result<Option<Output>> {
         self.unread_bytes = 0;
         self.idle_detector.arm(None);
@@ -199,7 +209,8 @@ impl SimulatedHost {
         })))
     }
 
-    /// Advances time until a node produces output or the deadline `until` is reached.
+    /// Advances time until a node produces output, and returns that output. Returns `None` if the deadline `until`
+    /// comes first.
     fn advance_time(&mut self, until: Option<Duration>) -> Option<Output> {
         let deadline = self.origin + until.unwrap_or(FAR_FUTURE);
         self.runtime.block_on(self.tasks.run_until(async {
@@ -247,7 +258,8 @@ impl SimulatedHost {
         }
     }
 
-    /// Converts an output to an event. Returns `None` if the node has since been killed.
+    /// Converts a node's output to an event. Returns `None` if the incarnation that produced the output has been
+    /// killed.
     fn output_to_event(&mut self, output: Output) -> Result<Option<Event>> {
         let (node, incarnation) = match &output {
             Output::Line(node, incarnation, _) | Output::Exited(node, incarnation, _) => {
@@ -285,7 +297,8 @@ impl SimulatedHost {
     }
 }
 
-/// Breaks a reference cycle: the runtime owns the idleness detector, which may hold a waker of the runtime.
+/// Breaks a reference cycle: the runtime owns the idle detector, and the detector may hold a waker that refers to the
+/// runtime.
 impl Drop for SimulatedHost {
     fn drop(&mut self) {
         self.idle_detector.arm(None);
@@ -297,10 +310,13 @@ impl Host for SimulatedHost {
         self.now
     }
 
-    #[expect(clippy::print_stderr, reason = "the test harness captures it")]
+    #[expect(
+        clippy::print_stderr,
+        reason = "Rust's test runner captures the output"
+    )]
     fn start(&mut self, node: usize) -> Result<()> {
-        // Derive the incarnation number from the node's own start count instead of a global counter, so that it does
-        // not depend on the order in which nodes restart.
+        // Derive the incarnation number from the node's own start count. With a global counter, the number would depend
+        // on the order in which nodes restart.
         let incarnation = node as u64 + self.start_counts[node] * self.names.len() as u64;
         self.start_counts[node] += 1;
         let (input_sender, inbound) = mpsc::unbounded_channel();
@@ -316,6 +332,7 @@ impl Host for SimulatedHost {
         let (origin, offset) = (self.origin, self.clock_offsets_ms[node].clone());
         let (name, verbose) = (self.names[node].clone(), self.verbose);
         let pending_log_lines = self.pending_log_lines.clone();
+        // The *seams* are the dependencies that the simulation replaces: the node's wall clock, random seed and log.
         let seams = Seams {
             wall_clock: Rc::new(move || {
                 let (true_time, offset_ms) = (EPOCH + origin.elapsed(), offset.get());
@@ -341,7 +358,7 @@ impl Host for SimulatedHost {
             }),
         };
         let node_future = (self.factory.0)(link, seams);
-        // Each node has its own set of tasks, so that the tasks it spawns pause and end with it.
+        // Give each node its own task set, so that the node's spawned tasks pause and end together with the node.
         let node_future = async move { LocalSet::new().run_until(node_future).await };
         let gate = Rc::new(Gate::default());
         let gated_future = GatedFuture {
@@ -357,7 +374,7 @@ impl Host for SimulatedHost {
         let output_sender = self.output_sender.clone();
         self.tasks.spawn_local(async move {
             let error_message = gated_future.await.err().map(|error| format!("{error:#}"));
-            // Ignore the error, which means that the run is over and the receiver was dropped.
+            // Sending fails only if the run is over, so ignore the result.
             let _ = output_sender.send(Output::Exited(node, incarnation, error_message));
         });
         self.nodes[node] = Some(Node {
@@ -373,19 +390,19 @@ impl Host for SimulatedHost {
             return;
         };
         self.unread_bytes += line.len();
-        // Ignore the error, which means that the node has just exited.
+        // Sending fails only if the node has just exited, so ignore the result.
         let _ = running_node.input_sender.send(line);
         if self.unread_bytes > MAX_UNREAD_BYTES {
-            // Ignore the error, which means that a node is in a busy loop. The host detects that loop again before time
-            // advances.
+            // This call fails only if a node spins. Ignore the result, because the host detects the spinning node again
+            // before time advances.
             let _ = self.run_tasks(false);
         }
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
         let event = self.next_event(until);
-        // The runtime survives a panic in a handler or task, but the test must fail, because the panic may be a failed
-        // assertion.
+        // The runtime survives a panic in a node's handler or task. Fail the test anyway, because the panic may come
+        // from a failed assertion.
         match self.panic.get() {
             Some((node, panic)) => bail!("node {} {panic}", self.names[*node]),
             None => event,
@@ -396,8 +413,8 @@ impl Host for SimulatedHost {
         let running_node = self.nodes[node].take();
         let running_node =
             running_node.with_context(|| format!("{} is not running", self.names[node]))?;
-        // Freeze the task now and drop it only after the run. Dropping it would run destructors, which could save the
-        // node's in-memory state. A killed process gets no such chance.
+        // Freeze the task, but do not drop it until the run is over. Dropping it now would run destructors, which could
+        // save the node's in-memory state. A killed process gets no such chance.
         running_node.gate.close();
         Ok(())
     }

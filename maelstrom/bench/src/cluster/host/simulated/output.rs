@@ -1,13 +1,15 @@
-//! Carries the output of a simulated node to the host.
+//! Carries the output of a simulated node to the *host*, the component that runs the nodes.
 
 use std::io::{self, Write};
 
 use tokio::sync::mpsc;
 
-/// A line of a node's stdout, or the node's exit with an optional error message. Both variants start with the node's
-/// index and its incarnation number, which changes on every restart.
+/// An event from a node. The first two fields of each variant are the node's index and its incarnation number, which
+/// changes on every restart.
 pub(super) enum Output {
+    /// The node wrote this line to stdout.
     Line(usize, u64, String),
+    /// The node exited. The last field is the error message, if there is one.
     Exited(usize, u64, Option<String>),
 }
 

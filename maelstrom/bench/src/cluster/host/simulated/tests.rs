@@ -1,7 +1,8 @@
 use super::*;
 
-/// Simulated time is correct only if tokio calls its park hook before it advances the paused clock. Another version of
-/// tokio could change that order.
+/// When all tasks are idle, tokio first calls the `on_thread_park` hook, and then advances its paused clock to the next
+/// timer. The simulated host uses the hook to stop the clock from advancing. This test fails if a new version of tokio
+/// swaps the two steps.
 #[test]
 fn time_stands_still_while_tasks_wait_for_timers() {
     let factory = NodeFactory::new(|_: &Context| IdleNode);

@@ -1,4 +1,4 @@
-//! Instructions for running Eddy in a container, shown on machines that do not support simulation.
+//! Instructions for running Eddy in a container. Eddy prints them if the user's machine does not support simulation.
 
 use std::path::Path;
 
@@ -11,8 +11,10 @@ pub(super) fn instructions() -> String {
     instructions_for(go_arch(), env!("CARGO_PKG_REPOSITORY"), repo_dir)
 }
 
-/// Returns the instructions for an architecture. `arch` must be the machine's native architecture, because an emulated
-/// container has no ptrace.
+/// Returns the instructions for the architecture `arch`, in Go's notation (such as `amd64`). `arch` must be the
+/// machine's native architecture. A container for any other architecture would be emulated, and would have no ptrace.
+///
+/// The image is built from the local checkout `repo_dir` if there is one, and otherwise from the repository URL.
 fn instructions_for(arch: &str, repository: &str, repo_dir: Option<&Path>) -> String {
     let (location_hint, build_args) = match repo_dir {
         Some(repo_dir) => {
@@ -32,8 +34,8 @@ fn instructions_for(arch: &str, repository: &str, repo_dir: Option<&Path>) -> St
         }
     };
     // Disable seccomp, because Docker's default profile does not let a process turn off address space randomization.
-    // Mount the working directory with the same path and owner, so that the reports and replay commands work outside
-    // the container too.
+    // Mount the working directory at the same path, and run as the same user. The reports and replay commands that Eddy
+    // writes then work outside the container too.
     format!(
         "Simulation needs Linux with ptrace, which a container provides. Build Eddy's image once{location_hint}:\n  \
          docker build --platform linux/{arch} -t eddy {build_args}\n\
@@ -53,7 +55,8 @@ mod tests {
 
     const PLACEHOLDER_URL: &str = "https://repository.invalid/glomers";
 
-    /// Runs the commands in a shell, with a fake `docker` that prints each of its arguments in brackets.
+    /// Runs the Docker commands from `instructions` in a shell, and returns their output. `docker` is replaced by a
+    /// fake that prints each of its arguments in brackets.
     fn run_in_shell(instructions: &str) -> String {
         let commands: Vec<&str> = instructions
             .lines()

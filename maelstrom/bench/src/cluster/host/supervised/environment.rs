@@ -1,4 +1,5 @@
-//! The directories and environment variables of a simulated node. They are identical in every run with the same seed.
+//! Sets up the directories and environment variables of a simulated node. For a run to be reproducible, the node must
+//! see the same paths and variables in every replay.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -13,34 +14,38 @@ use super::CannotSimulate;
 use crate::host::process::node_command;
 use crate::host::{Command, scratch_directory};
 
-/// The paths at which nodes see the run's data directories and temporary directory. The paths are fixed because a
-/// program's behavior can depend on the hash of a path.
+/// The path at which nodes see the run's data directories. The path is fixed, because a program's behavior can depend
+/// on the hash of a path.
 const DATA_MOUNT_POINT: &str = "/eddy-data";
+
+/// The path at which nodes see the run's temporary directory. It is fixed for the same reason.
 const TEMP_MOUNT_POINT: &str = "/eddy-tmp";
 
-/// The name prefixes of session variables, which describe a shell, a terminal, or how Eddy was started. They are
-/// removed from a node's environment, because they differ between a run and its replay, and do not configure a node.
+/// The name prefixes of session variables. A *session variable* is an environment variable that describes the user's
+/// shell or terminal, or how Eddy was started. Such variables can differ between a run and its replay, and nodes do not
+/// need them, so they are removed from a node's environment.
 #[rustfmt::skip]
 const SESSION_PREFIXES: &[&str] = &[
     "SSH_", "TERM_", "TMUX", "ITERM_", "KITTY_", "VSCODE_", "XDG_SESSION_", "MAKEFLAGS", "MAKELEVEL", "MFLAGS",
     "EDDY_RESULTS", "EDDY_SHRINK",
 ];
 
-/// The names of the session variables that have no such prefix.
+/// Additional session variables, which are matched by their full name.
 const SESSION_NAMES: &[&str] = &["_", "OLDPWD", "SHLVL", "COLUMNS", "LINES", "WINDOWID"];
 
-/// The environment is padded to a multiple of this number of bytes. Most environments have 2 to 8 KiB.
+/// The environment is padded to a multiple of this number of bytes. A typical environment takes 2 to 8 KiB, so the
+/// padded size is almost always 16 KiB.
 const ENVIRONMENT_ALIGNMENT: usize = 16 * 1024;
 
-/// A supervisor, which runs node processes in virtual time, with one run's data and temporary directories mounted.
+/// A supervisor and the directories that it mounts for one run. The *supervisor* runs node processes in virtual time.
 pub(super) struct Sandbox {
     pub(super) supervisor: Supervisor,
     _scratch: TempDir,
 }
 
 impl Sandbox {
-    /// Creates a data directory for each of `file_names` in `data_dir`. If `data_dir` is `None`, the directories are
-    /// temporary.
+    /// Creates a sandbox with one data directory per node. `file_names` holds the names of these directories. They are
+    /// created in `data_dir`, or in a temporary directory if `data_dir` is `None`.
     pub(super) fn new(data_dir: Option<&Path>, file_names: &[String]) -> Result<Sandbox> {
         let scratch = scratch_directory()?;
         let temp_dir = scratch.path().join("tmp");
@@ -60,10 +65,11 @@ impl Sandbox {
     }
 }
 
-/// Returns the command for the node whose data directory is called `file_name`. Unlike `replayable_command`, this
-/// command lets Python write to its bytecode cache.
+/// Returns the command that starts a node. `file_name` is the name of the node's data directory. Unlike the result of
+/// `replayable_command`, this command lets Python write to its bytecode cache.
 pub(super) fn command_with_caching(command: &Command, file_name: &str) -> std::process::Command {
-    // Always ask the node to report its state, because the reports take no virtual time.
+    // The argument `true` asks the node to report its internal state. Reporting takes no virtual time, so it is always
+    // enabled.
     let mut node_cmd = node_command(
         &command.program,
         &Path::new(DATA_MOUNT_POINT).join(file_name),
@@ -75,11 +81,12 @@ pub(super) fn command_with_caching(command: &Command, file_name: &str) -> std::p
     node_cmd
 }
 
-/// Returns the command for the node whose data directory is called `file_name`, with a reproducible environment.
+/// Returns the command that starts a node in a reproducible environment. `file_name` is the name of the node's data
+/// directory.
 pub(super) fn replayable_command(command: &Command, file_name: &str) -> std::process::Command {
     let mut node_cmd = command_with_caching(command, file_name);
-    // Do not write bytecode. Otherwise a module that is first imported in the middle of a run would be compiled in the
-    // first run but not in its replays.
+    // Stop Python from caching bytecode. Otherwise the first run would compile a module when the node imports it, but a
+    // replay would load the module from the cache.
     node_cmd.env("PYTHONDONTWRITEBYTECODE", "1");
 
     let mut variables: BTreeMap<OsString, OsString> = std::env::vars_os()
@@ -101,14 +108,16 @@ fn is_session_variable(name: &str) -> bool {
             .any(|prefix| name.starts_with(prefix))
 }
 
-/// Adds variables until the environment takes a fixed amount of space. The program's stack begins below the
-/// environment, so padding keeps stack addresses constant. Lua and other runtimes seed their hash tables with an
-/// address on the stack.
+/// Pads the environment to a multiple of `ENVIRONMENT_ALIGNMENT` bytes.
+///
+/// A program's stack begins just below its environment, so the environment's size affects all stack addresses. These
+/// addresses must be the same in a replay, because Lua and other runtimes use a stack address to seed their hash
+/// tables.
 fn pad_environment(variables: &mut BTreeMap<OsString, OsString>) {
     const PADDING: &str = "EDDY_PADDING";
     variables.insert(PADDING.into(), OsString::new());
-    // Make the number of variables even, because the kernel aligns the strings and their pointers to 16 bytes
-    // separately.
+    // Each variable takes a string and an 8-byte pointer. The kernel aligns the strings and the pointer array to 16
+    // bytes separately, so an odd number of variables could shift the stack. Keep the number even.
     if variables.len() % 2 == 1 {
         variables.insert("EDDY_PADDING_2".into(), OsString::new());
     }

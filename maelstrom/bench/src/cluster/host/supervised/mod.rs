@@ -1,8 +1,9 @@
 //! Runs nodes as real processes in virtual time.
 //!
-//! `eddy-supervisor` runs one thread of one process at a time, and reports each process's next wakeup time. This host
-//! advances the clock to the earliest wakeup and runs the corresponding process. The seed therefore determines the
-//! whole run.
+//! The `eddy-supervisor` crate runs one thread of one process at a time, and reports when each process will next wake
+//! up. A supervised process is called a *guest*. `SupervisedHost` advances the clock to the earliest wakeup time, and
+//! runs the process that is due. Nothing runs in parallel or depends on real time, so the seed determines the whole
+//! run.
 
 mod container;
 mod environment;
@@ -31,18 +32,20 @@ use warm_up::warm_up;
 pub use refusal::{CannotSimulate, TooManyMessages};
 
 /// The maximum number of lines that a node may write to stdout in one virtual second. Computation takes no virtual
-/// time, so nothing else slows down a node that floods the network. Every official challenge test stays below a
-/// twentieth of this limit.
+/// time, so without this limit a node could flood the network forever. The official tests of the challenges all stay
+/// below 5% of the limit.
 const MAX_LINES_PER_SECOND: u64 = 100_000;
 
-/// Runs one process for each node, in virtual time. The calling thread is pinned to one core until the host is dropped.
+/// Runs one process for each node, in virtual time. The thread that creates this host is pinned to one core until the
+/// host is dropped.
 pub struct SupervisedHost {
     command: Command,
     seed: Seed,
     now: Duration,
     nodes: Vec<Node>,
     events: VecDeque<Event>,
-    /// The node whose input pushed the unread messages over [`BACKLOG_BYTES`]. The next wait aborts the run.
+    /// The node that was receiving a message when the total unread input of all nodes exceeded [`BACKLOG_BYTES`]. If
+    /// this is set, the next call to `wait` aborts the run.
     overloaded_node: Option<usize>,
     /// The total number of lines that the nodes have written to stdout.
     message_count: u64,
@@ -50,41 +53,43 @@ pub struct SupervisedHost {
     message_limit: Option<u64>,
     outputs: Outputs,
     interrupts: Interrupts,
-    /// Declared last, so that its temporary files are removed after the processes are killed.
+    /// This field is declared last so that it is dropped last. The processes are then killed before the sandbox removes
+    /// their temporary files.
     sandbox: Sandbox,
 }
 
 struct Node {
     name: String,
-    /// The name of the node's data directory.
+    /// The node's name, escaped for use in paths. The node's data directory has this name.
     file_name: String,
     process: Option<Process>,
-    /// The number of times that the node has been started. Each start has its own seed.
+    /// The number of times that the node has been started. This count gives each start a different seed.
     start_count: u64,
-    /// The skew of the wall clock. It persists across restarts.
+    /// The skew of the node's wall clock. The skew persists across restarts.
     clock_offset_ms: i64,
     /// The virtual second in which the node last wrote to stdout.
     current_second: u64,
+    /// The number of lines that the node wrote during `current_second`.
     lines_in_second: u64,
 }
 
 impl SupervisedHost {
-    /// Checks that this machine can simulate programs.
+    /// Checks that this machine supports running programs in virtual time.
     ///
     /// # Errors
     ///
-    /// Returns an error if simulation is unavailable. The error explains the cause and shows how to use a container
-    /// instead.
+    /// Returns an error if this machine lacks that support. The error explains the cause and shows how to run the
+    /// simulation in a container instead.
     pub fn check_available() -> Result<(), CannotSimulate> {
         eddy_supervisor::probe().map_err(|error| CannotSimulate::for_machine(&error))
     }
 
-    /// Creates a host for the nodes with the given names. Logs and data directories are in the same places as with
-    /// [`ProcessHost::new`](super::ProcessHost::new). Without `log_dir` there are no log files, and the data
-    /// directories are temporary.
+    /// Creates a host for the nodes with the given names. The log files and data directories get the paths that
+    /// [`ProcessHost::new`](super::ProcessHost::new) describes. If `log_dir` is `None`, there are no log files, and the
+    /// data directories are temporary.
     ///
-    /// The first time that a host is created for a command, it warms up the program's caches by starting the program
-    /// without sending it any messages.
+    /// The first call for each `command` also starts the program without sending it any messages. This warm-up lets the
+    /// program fill its caches, such as a build cache, so that the first run does not differ from its replays.
     ///
     /// # Errors
     ///
@@ -111,7 +116,8 @@ impl SupervisedHost {
             current_second: 0,
             lines_in_second: 0,
         };
-        // Allow enough open files for one cluster per core, because runs may execute in parallel.
+        // Several runs may execute in parallel, up to one per core. Raise the limit on open files for that many
+        // clusters.
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(names.len() * cores);
         Ok(SupervisedHost {
@@ -135,14 +141,14 @@ impl SupervisedHost {
         self
     }
 
-    /// Makes the run abort once the nodes together have sent more than `limit` messages.
+    /// Limits the total number of messages that the nodes may send. The run aborts if they exceed `limit`.
     pub fn limit_messages(mut self, limit: Option<u64>) -> SupervisedHost {
         self.message_limit = limit;
         self
     }
 
-    /// Sets whether a node's threads and goroutines may be preempted at locks and writes, so that its message handlers
-    /// overlap. The seed determines which preemptions occur.
+    /// Sets whether a node's threads and goroutines may be preempted, for example around lock operations and writes to
+    /// stdout. Preemption makes the node's message handlers overlap. The seed determines which preemptions occur.
     pub fn preempt(self, preempt: bool) -> SupervisedHost {
         self.sandbox.supervisor.set_preemption(preempt);
         self
@@ -199,7 +205,7 @@ impl SupervisedHost {
     }
 }
 
-/// Returns a hint about why a node exited, to supplement its own output.
+/// Returns a hint about why a node exited, if there is one. The hint is shown together with the node's output.
 fn exit_hint(command: &Command, guest: &Guest) -> Option<String> {
     let refused_calls = guest.refused_calls();
     if refused_calls.is_empty() {
@@ -212,7 +218,8 @@ fn exit_hint(command: &Command, guest: &Guest) -> Option<String> {
 }
 
 impl Node {
-    /// Counts a node's stdout lines. Returns an error if the node floods the network.
+    /// Adds the number of `lines` to the node's count for the current second. Returns an error if the count exceeds
+    /// `MAX_LINES_PER_SECOND`.
     fn count_lines(&mut self, lines: &[String], now: Duration) -> Result<()> {
         if now.as_secs() != self.current_second {
             (self.current_second, self.lines_in_second) = (now.as_secs(), 0);
@@ -221,8 +228,8 @@ impl Node {
         if self.lines_in_second <= MAX_LINES_PER_SECOND {
             return Ok(());
         }
-        // If the lines are not messages, report a bug in the node instead of a limitation of the simulator, because the
-        // node would fail in real time too.
+        // A flood of valid messages is reported as a limitation of the simulator. A flood of other lines is reported as
+        // a bug in the node, because the node would fail in real time too.
         if let Some(line) = lines.first()
             && let Err(parse_error) = parse_line(line)
         {
@@ -246,7 +253,7 @@ impl Host for SupervisedHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        // Check for an interrupt here, because a large cluster takes a while to start.
+        // Check for Ctrl-C before starting each node, because a large cluster takes a while to start.
         if self.interrupts.arrived() {
             return Err(Interrupted.into());
         }
@@ -275,8 +282,8 @@ impl Host for SupervisedHost {
             return;
         };
         process.write_line(&line, self.now);
-        // First compare this node's unread input with an equal share of the limit, which is cheaper than summing over
-        // all nodes. The total can exceed the limit only if some node exceeds its share.
+        // The limit applies to the total unread input of all nodes, but summing over all nodes is expensive. The total
+        // can exceed the limit only if some node has more than `limit / node count`, so check that for this node first.
         if BACKLOG_BYTES.is_exceeded_by(process.unread_bytes() * self.nodes.len()) {
             let processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
             if BACKLOG_BYTES.is_exceeded_by(processes.map(Process::unread_bytes).sum()) {
@@ -319,6 +326,7 @@ impl Host for SupervisedHost {
     }
 
     fn kill(&mut self, node: usize) -> Result<()> {
+        // Return an error if the node is not running.
         self.running_process(node)?;
         // Dropping the process kills it.
         self.nodes[node].process = None;

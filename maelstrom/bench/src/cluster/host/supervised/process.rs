@@ -1,4 +1,4 @@
-//! A supervised node process and its scheduling in virtual time.
+//! A node process that runs in virtual time. The supervisor controls the clock of the process and decides when it runs.
 
 use std::time::Duration;
 
@@ -10,14 +10,15 @@ use crate::seed::Seed;
 /// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It approximates
 /// the pipe and scheduler delays of a real run.
 ///
-/// Without this delay, an operation at latency 0 would take no time at all. No two operations would ever overlap, and
-/// two nodes that keep answering each other would stop the clock. A much larger delay would distort the measured
-/// latencies, such as the stable latency of `broadcast`.
+/// Without this delay, an operation on a network with zero latency would take no time at all. No two operations would
+/// ever overlap, and virtual time would never advance while two nodes keep answering each other. A much larger delay
+/// would distort latency metrics, such as the time that a broadcast takes to reach all nodes.
 const MAX_WAKE_DELAY_US: u64 = 400;
 
-/// The longest time that a node takes to start, in nanoseconds. Real processes start milliseconds apart.
+/// The longest delay before a node starts, in nanoseconds. The delay mimics real processes, which start a few
+/// milliseconds apart.
 ///
-/// Many programs seed their random numbers with the clock. Without this delay, all nodes would generate the same IDs
+/// Many programs use the current time as their random seed. Without this delay, all nodes would generate the same IDs
 /// and election timeouts. A much larger delay would lengthen the downtime of a restarted node.
 const MAX_START_DELAY_NS: u64 = 10_000_000;
 
@@ -33,8 +34,9 @@ pub(super) struct Process {
     pub(super) is_paused: bool,
     seed: Seed,
     start_time: Duration,
-    /// The buffered input lines. They are written to stdin together at time `input_due`.
+    /// The input lines that have not been written to stdin yet.
     pending_input: Vec<u8>,
+    /// The time at which all of `pending_input` will be written to stdin, or `None` if there is no pending input.
     input_due: Option<Duration>,
 }
 
@@ -54,8 +56,9 @@ impl Process {
     pub(super) fn write_line(&mut self, line: &[u8], now: Duration) {
         self.pending_input.extend_from_slice(line);
         self.pending_input.push(b'\n');
-        // Derive the delay from the current time instead of from a random stream. The shrinker, which minimizes failing
-        // runs, can then remove a message without changing the delays of later messages.
+        // Compute the delay from a hash of the current time, not with a random number generator. Removing one message
+        // from a run then leaves the delays of later messages unchanged. This helps the shrinker, which minimizes a
+        // failing run by removing parts of it.
         self.input_due.get_or_insert_with(|| {
             let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
             now + Duration::from_micros(1 + hash % MAX_WAKE_DELAY_US)
@@ -68,7 +71,7 @@ impl Process {
     }
 
     /// Returns the time at which the process should run next, which may be in the past. Returns `None` if the process
-    /// is paused, or has neither a wakeup time nor pending input.
+    /// is paused. Also returns `None` if no wakeup is scheduled and no input is pending.
     pub(super) fn next_wake(&self) -> Option<Duration> {
         if self.is_paused {
             return None;

@@ -8,7 +8,7 @@ use eddy_supervisor::Error;
 use super::container;
 use crate::support::limits::Limit;
 
-/// The error for a run that cannot be simulated. It implies nothing about the correctness of the nodes.
+/// The error for a run that cannot be simulated. This error does not mean that the nodes are incorrect.
 #[derive(Debug)]
 pub struct CannotSimulate(String);
 
@@ -47,10 +47,11 @@ impl fmt::Display for CannotSimulate {
 
 impl std::error::Error for CannotSimulate {}
 
-/// The error for a run that was aborted at its [message limit](super::SupervisedHost::limit_messages).
+/// The error for a run that was aborted because it exceeded its [message limit](super::SupervisedHost::limit_messages).
 #[derive(Debug)]
 pub struct TooManyMessages {
     pub(super) limit: u64,
+    /// The time at which the run was aborted.
     pub(super) at: Duration,
 }
 

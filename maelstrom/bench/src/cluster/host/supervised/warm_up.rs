@@ -1,7 +1,8 @@
 //! Fills a program's caches before its first run.
 //!
-//! `go run`, `uv run` and Python compile or install something when they first start. This work changes memory addresses
-//! and takes virtual time, so the first run would differ from its replays.
+//! `go run`, `uv run` and Python compile or install code the first time they run a program. This extra work takes
+//! virtual time and changes the program's memory layout. Without a warm-up, the first run would therefore differ from
+//! its replays.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -13,20 +14,23 @@ use anyhow::Result;
 use super::environment::{Sandbox, command_with_caching};
 use crate::host::{Command, Interrupted, Interrupts};
 
-/// How long to wait, in virtual time, for a program to read its input. This equals the timeout for a node's `init`
+/// How long to wait, in virtual time, for a program to read from stdin. This equals the timeout for a node's `init`
 /// request.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The maximum number of warm-up starts. If a start creates a file, the program is started again, because `uv run`
-/// fills its cache in two steps. More starts would not help a program that creates a file every time.
+/// The maximum number of times that a warm-up starts a program. The warm-up restarts the program until it creates no
+/// more files, because `uv run` needs two runs to fill its cache. Without this limit, a program that creates a file
+/// every time would be restarted forever.
 const MAX_STARTS: usize = 3;
 
-/// The programs that this process has already warmed up, with their arguments.
+/// The path and arguments of each program that this process has already warmed up.
 static WARMED_UP_PROGRAMS: Mutex<BTreeSet<(PathBuf, Vec<String>)>> = Mutex::new(BTreeSet::new());
 
 /// Starts a program repeatedly until its caches are populated. Does nothing if the program has already been warmed up.
 /// The program receives no messages, and its output is discarded. Program failures are ignored here, because the real
 /// run will report them.
+///
+/// `file_name` is the name of the node's data directory.
 pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupts) -> Result<()> {
     // Hold the lock throughout, so that runs on other threads wait until the caches are populated.
     let mut warmed_up_programs = WARMED_UP_PROGRAMS
@@ -43,7 +47,7 @@ pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupt
     Ok(())
 }
 
-/// Runs a program until it reads its input. Returns whether the program created a file that persists after the run.
+/// Runs a program until it reads from stdin. Returns whether the program created a file that persists after the run.
 fn start_creates_files(
     command: &Command,
     file_name: &str,

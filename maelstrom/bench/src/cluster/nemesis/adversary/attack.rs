@@ -1,10 +1,16 @@
-//! The adversary's state machine, which observes messages and acknowledgements and executes one round after another. A
-//! typical round isolates the apparent leader (the victim) and waits until the other nodes have failed over.
+//! The state machine of the adversary, a nemesis that watches the cluster and attacks it in rounds. In a typical round,
+//! the adversary isolates the apparent leader (the **victim**) and waits until the other nodes have failed over. Round
+//! 0 is the **setup round**. It injects no faults, and waits until the cluster acknowledges a write.
 //!
-//! The **failover time** is the time that the other nodes take to replace an isolated leader. A **move** is an
-//! individual step of a round, which may be removed when a failing run is **shrunk** (minimized). A **stall** is a
-//! period in which all messages between nodes are held back. A **connected** node is a node that the round does not
-//! isolate.
+//! Nodes that are not isolated are **connected**. The **failover time** is the time that the connected nodes take to
+//! replace an isolated leader. A **move** is one step of a round. **Shrinking** minimizes a failing run by removing
+//! moves.
+//!
+//! The adversary sends its own client requests. A **burst** is a quick series of requests to the victim. A **probe** is
+//! one write and up to two reads, all sent to a connected node.
+//!
+//! The adversary also delays messages between nodes. During a **stall**, the network holds back all of these messages.
+//! A **late message** is a message that was dropped earlier and is then delivered after all.
 
 mod clients;
 mod network;
@@ -24,27 +30,29 @@ use crate::nemesis::{FaultContext, FaultRecord, Loss, kill_and_restart};
 use crate::net::{FaultId, Message};
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// The failover time to assume until it has been measured, or if the cluster never fails over.
+/// The failover time to assume before the real value has been measured. It is also used if the cluster never fails
+/// over.
 const DEFAULT_FAILOVER_TIME: Duration = Duration::from_millis(700);
 
-/// The minimum failover time. The adversary's delays scale with the failover time, so with a lower value the adversary
-/// would flood a fast cluster with requests.
+/// The lower bound on the measured failover time. The delays between the adversary's requests scale with the failover
+/// time. Without this bound, the adversary would flood a fast cluster with requests.
 const MIN_FAILOVER_TIME: Duration = Duration::from_millis(100);
 
-/// The timeout for the first acknowledgement and for the first failover. It is long because election timeouts of 2 to 4
-/// s are common, and a split vote doubles them.
+/// How long the adversary waits for the first acknowledged write, and later for the first failover. The timeout is long
+/// because election timeouts of 2 to 4 seconds are common, and a split vote makes an election take twice as long.
 const INITIAL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long later rounds wait for their end condition, as a multiple of the failover time.
+/// The timeout of the rounds that do not use `INITIAL_TIMEOUT`, as a multiple of the failover time. A round times out
+/// if its end condition, such as an acknowledged write, is not met in time.
 const ROUND_TIMEOUT_FACTOR: f64 = 3.0;
 
-/// A request for the runner to send.
+/// A client request that the adversary wants the test runner to send.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Request {
     pub node: usize,
-    /// The key, counted from 0.
+    /// The key to read or write. The adversary's keys are numbered from 0.
     pub key: u64,
-    /// Whether the request is a write of a new value rather than a read.
+    /// True for a write of a new value, and false for a read.
     pub is_write: bool,
     /// Whether the node is isolated, in which case no reply is expected.
     pub is_isolated: bool,
@@ -52,11 +60,11 @@ pub(crate) struct Request {
     pub cause: MoveId,
 }
 
-/// A scheduled task of the attack.
+/// A scheduled task of the attack. Rounds and nodes are identified by their numbers.
 #[derive(Clone, Copy, Debug)]
 enum Task {
     StartAttack,
-    /// Starts the given round's stall, which lasts at most the given multiple of the failover time.
+    /// Starts a stall. The fields are the round and the stall's maximum length, as a multiple of the failover time.
     StartStall(u64, f64),
     /// Ends the given round's stall.
     EndStall(u64),
@@ -64,13 +72,14 @@ enum Task {
     TimeOut(u64),
     /// Ends the given round.
     EndRound(u64),
-    /// Sends a probe (a write and up to two reads) to a connected node. The field is the generation number of the
-    /// probes when the task was scheduled. The task is ignored if the generation has changed since then.
+    /// Sends a probe. The field is the value of the generation counter in `ProbeState` when this task was scheduled.
+    /// Incrementing that counter cancels the task.
     Probe(u64),
     Send(Request),
     /// Handles the start of an election by the given node.
     CandidacySeen(usize),
-    /// Handles a node's takeover as leader. The fields are the node and the ID of its first message as leader.
+    /// Handles a takeover, in which a node becomes the leader. The fields are the node and the ID of the first message
+    /// that it sent as leader.
     TakeoverSeen(usize, u64),
     Acknowledged(Request),
     /// Kills the given node and restarts it immediately.
@@ -79,19 +88,20 @@ enum Task {
 
 /// The state of an adversary from the time it starts until it stops.
 pub(crate) struct Attack {
+    /// The seed for sampling the plan of each round.
     seed: Seed,
-    /// The seed for choosing targets and delays. The plans of the rounds come from `seed` instead. The two seeds may
-    /// differ in a shrunk run.
+    /// The seed for choosing targets and delays. Shrinking can vary this seed without changing the plans of the rounds.
     choice_seed: Seed,
     rng: ChaCha8Rng,
     probabilities: Probabilities,
     pub moves: Moves,
     traffic: TrafficAnalyzer,
+    /// The scheduled tasks, ordered by due time and then by the order in which they were scheduled.
     tasks: BTreeMap<(Duration, u64), Task>,
     task_count: u64,
     now: Duration,
-    /// The failover time, once it is known. All delays scale with it, so that the attack works equally on slow and fast
-    /// clusters.
+    /// The failover time, once it is known. The adversary's delays scale with this time, so that the attack works
+    /// equally well on slow and fast clusters.
     failover_time: Option<Duration>,
     round: Round,
     round_start: Duration,
@@ -113,7 +123,9 @@ pub(crate) struct Attack {
     partition: Option<FaultId>,
     loss: Option<Loss>,
     probes: clients::ProbeState,
+    /// The history entries that the current task has produced so far.
     records: Vec<FaultRecord>,
+    /// The requests that the test runner has not collected yet.
     requests: Vec<Request>,
 }
 
@@ -166,6 +178,7 @@ impl Attack {
             return;
         }
         self.sent_count += 1;
+        // `Crash::Sender(n)` means that the sender is killed when `sent_count` reaches `n`.
         if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.try_move(Move::Kill) {
             self.schedule(Duration::ZERO, Task::Crash(from));
         }
@@ -177,6 +190,7 @@ impl Attack {
         if observation == Observation::NoBroadcast {
             return;
         }
+        // In the setup round, the first broadcast suggests that the cluster has a leader or is electing one.
         if self.last_broadcaster.replace(from).is_none() && self.round.number == 0 {
             self.start_probing();
         }
@@ -185,8 +199,8 @@ impl Attack {
                 self.candidate = Some(from);
                 self.advance_stall();
             }
-            // Ignore a repeated takeover by the same node, because a leader's replies to late messages can look like an
-            // election.
+            // Ignore a repeated takeover by the same node. When a leader replies to several late messages, the replies
+            // can look like a new election.
             Observation::Takeover(first_id) if self.new_leader.replace(from) != Some(from) => {
                 self.schedule(Duration::ZERO, Task::TakeoverSeen(from, first_id));
             }
@@ -205,8 +219,8 @@ impl Attack {
         self.tasks.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// Runs the earliest task and returns its records. Call [`take_requests`](Attack::take_requests) afterward to
-    /// collect its requests.
+    /// Runs the earliest task, and returns the records to add to the history. Call
+    /// [`take_requests`](Attack::take_requests) afterward to collect any requests that the task produced.
     pub fn run_next_task(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.now = now;
         let round = self.round.number;
@@ -239,7 +253,7 @@ impl Attack {
         std::mem::take(&mut self.requests)
     }
 
-    /// Ends the attack and all its faults.
+    /// Ends the attack and all its faults. Returns the records to add to the history.
     pub fn end(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.end_stall(cx);
         self.heal_partition(cx);
@@ -307,14 +321,16 @@ impl Attack {
     }
 
     fn on_timeout(&mut self, cx: &mut FaultContext<'_>) {
-        // If the cluster has not failed over by now, assume that it never will, and shorten later timeouts.
+        // If the round waited in vain for an acknowledged write and the failover time is still unknown, assume that the
+        // cluster never fails over. Set the default failover time, so that later rounds do not wait for the long
+        // `INITIAL_TIMEOUT`.
         if self.round.number > 0 && self.round.end_condition == EndCondition::Acknowledgement {
             self.failover_time.get_or_insert(DEFAULT_FAILOVER_TIME);
         }
         self.start_next_round(cx);
     }
 
-    /// Handles the takeover of `node` as leader. `first_id` is the ID of its first message as leader.
+    /// Called when `node` takes over as leader. `first_id` is the ID of the first message that the node sent as leader.
     fn on_takeover(&mut self, node: usize, first_id: u64, cx: &mut FaultContext<'_>) {
         self.record_description("takeover", format!("{} took over.", cx.nodes[node]));
         if self.round.has_late_messages_at_takeover && self.try_move(Move::LateAtTakeover) {
@@ -322,6 +338,7 @@ impl Attack {
         }
         self.measure_failover();
         if self.round.delivers_messages_sent_before_takeover {
+            // Keep the next round's partition from dropping the messages that were sent before the takeover.
             cx.faults.borrow_mut().spare_messages_before(first_id);
         }
         if matches!(
@@ -334,7 +351,8 @@ impl Attack {
         }
     }
 
-    /// Sets the failover time, if it is still unknown, to the time since the victim was isolated.
+    /// Called after a failover. Sets the failover time to the time that has passed since the victim was isolated. Does
+    /// nothing if the failover time is already known, if the round has a stall, or if the round isolates no victim.
     fn measure_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
             let elapsed = self.now - self.round_start;
@@ -379,7 +397,8 @@ impl Attack {
         }
     }
 
-    /// Records a move of the current round and returns true, unless shrinking has removed the move.
+    /// Returns whether the adversary should make this move in the current round, and records the move if so. Returns
+    /// false if shrinking has removed the move.
     fn try_move(&mut self, kind: Move) -> bool {
         self.moves.try_record(self.move_id(kind), self.now)
     }
@@ -393,20 +412,20 @@ impl Attack {
         self.task_count += 1;
     }
 
-    /// Returns a multiple of the failover time.
+    /// Returns `factor` times the failover time.
     fn failover_multiple(&self, factor: f64) -> Duration {
         self.failover_time
             .unwrap_or(DEFAULT_FAILOVER_TIME)
             .mul_f64(factor)
     }
 
-    /// Returns a random multiple of the failover time.
+    /// Returns the failover time multiplied by a random factor in `low..high`.
     fn random_failover_multiple(&mut self, low: f64, high: f64) -> Duration {
         let factor = self.rng.random_range(low..high);
         self.failover_multiple(factor)
     }
 
-    /// Adds a human-readable description of a move or an observation to the history.
+    /// Adds a sentence to the history. The sentence describes what the adversary did or observed.
     fn record_description(&mut self, kind: &'static str, sentence: String) {
         self.records.push(FaultRecord {
             f: Adversary::NAME,

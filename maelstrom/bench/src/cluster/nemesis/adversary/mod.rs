@@ -1,15 +1,22 @@
-//! The adversary: a fault that reacts to the run.
+//! The adversary: a nemesis that observes a running cluster and chooses its faults accordingly.
 //!
-//! A deep bug in a replicated system needs a sequence of three or four specific events, and randomly timed faults
-//! rarely produce that sequence. The adversary therefore attacks in **rounds**. Each round isolates the apparent
-//! leader, called the **victim**, and reconnects the previous victim at the same instant, so the cluster never has time
-//! to recover. The adversary then sends the victim requests that cannot be committed. It also writes to the connected
-//! nodes, reads each acknowledged write back from the victim, and delivers dropped messages late. A round ends as soon
-//! as a write is acknowledged or another node takes over as leader.
+//! Some bugs in replicated systems appear only after a sequence of three or four specific events. Randomly timed faults
+//! rarely produce such a sequence, so the adversary times its faults deliberately.
 //!
-//! The adversary is independent of the protocol. Module [`traffic`] infers the leader from the structure of the
-//! messages, and the workload translates the adversary's abstract reads and writes into its own operations. Module
-//! [`round`] samples a plan for each round, and module [`attack`] executes the plan.
+//! It attacks in **rounds**. Each round isolates the apparent leader, called the **victim**. The previous victim is
+//! reconnected at the same instant, so the cluster never has time to recover. The adversary then makes several
+//! **moves**:
+//!
+//! - It sends requests to the victim, which cannot commit them.
+//! - It writes to the nodes that are still connected.
+//! - It asks the victim to read each acknowledged write.
+//! - It delivers old messages that it had withheld.
+//!
+//! A round ends as soon as a write is acknowledged or another node takes over as leader.
+//!
+//! The adversary does not depend on the nodes' protocol. The [`traffic`] module infers the leader from the structure of
+//! the messages. The workload translates the adversary's abstract reads and writes into workload operations. The
+//! [`round`] module generates a random plan for each round, and the [`attack`] module executes the plan.
 
 mod attack;
 mod moves;
@@ -25,9 +32,9 @@ use crate::edn::Value;
 
 /// A fault that watches the messages and replies of a run, and attacks whichever node appears to be the leader.
 ///
-/// It cuts links, drops and delays messages between nodes, and sends its own requests, which are recorded in the
-/// history. It never duplicates a message. It works best if the workload sends few or no requests, because additional
-/// writes can mask a lost write.
+/// The adversary cuts links between nodes, and drops or delays their messages. It never duplicates a message. It also
+/// sends its own requests, which are recorded in the history. It works best if the workload sends few or no requests,
+/// because the workload's writes can overwrite the evidence of a lost write.
 ///
 /// ```
 /// use eddy_bench::nemesis::{Adversary, Fault};
@@ -41,7 +48,8 @@ pub struct Adversary {
 }
 
 impl Adversary {
-    /// The adversary's name in `--nemesis`, and the `:f` of the history entries that describe its moves.
+    /// The adversary's name in `--nemesis`. The history entries that describe the adversary's moves have this name as
+    /// their `:f`.
     pub const NAME: &str = "adversary";
 
     /// Creates an adversary that attacks only the network.

@@ -1,46 +1,50 @@
-//! Moves: the individual steps of an attack. **Shrinking** minimizes a failing run by removing moves. An attack
-//! proceeds in rounds, and a typical round isolates the apparent leader, called the **victim**.
+//! The *moves* of an attack. An *attack* is a series of faults and client requests that tries to break a cluster, and a
+//! move is a single action in it. An attack proceeds in *rounds*. A typical round isolates the node that appears to be
+//! the leader, called the *victim*.
 //!
-//! A move is identified by its round and its kind, not by its time or its target. A move such as "read the write back
-//! from the victim" therefore keeps its meaning when earlier moves are removed and another node wins the election.
+//! *Shrinking* minimizes a failing run by removing moves. Removing a move can change the timing of later moves, and
+//! even which node is the leader. A move is therefore identified by its round and its kind, not by its time or its
+//! target node.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::decisions::Kept;
 
-/// The number of IDs reserved for each round, enough for every kind of move and for each request of the longest burst.
+/// The number of move IDs reserved for each round. Each kind of move needs one ID, and `Move::Burst` needs one ID per
+/// request.
 const IDS_PER_ROUND: u64 = 32;
 
-/// A kind of step within a round.
+/// A kind of move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Move {
-    /// The round itself: its partition, and the writes that are sent until a write is acknowledged.
+    /// The core of a round: the partition, and a series of *probes*. A probe is a write to a node that is not isolated.
+    /// The series continues until a probe is acknowledged.
     Round,
-    /// Writes that begin at the start of the round instead of after a new leader has taken over.
+    /// Starts the probe writes at the beginning of the round, without waiting for a new leader to take over.
     EarlyWrites,
-    /// A read of the most recently acknowledged key, sent with each write.
+    /// Sends a read along with each probe. The read uses the key of the last acknowledged write.
     ReadAcknowledgedKey,
-    /// A read of another key, sent with each write.
+    /// Sends another read along with each probe. The key is chosen at random, once per round.
     ReadOtherKey,
-    /// A read of each acknowledged write on the isolated nodes.
+    /// After a write is acknowledged, reads its key from the isolated nodes.
     ReadBack,
-    /// A period in which all messages are held back.
+    /// Holds back all messages for a while.
     Stall,
-    /// Random message loss.
+    /// Drops messages at random.
     Loss,
-    /// Late delivery of dropped messages at the start of the round.
+    /// Delivers previously dropped messages at the start of the round.
     LateAtStart,
-    /// Late delivery of dropped messages when a new leader takes over.
+    /// Delivers previously dropped messages when a new leader takes over.
     LateAtTakeover,
-    /// Late delivery of dropped messages when a node starts an election.
+    /// Delivers previously dropped messages when a node starts an election.
     LateAtCandidacy,
-    /// A delay between the event that ends the round and the start of the next round.
+    /// Waits for a while before starting the next round.
     EndDelay,
-    /// A kill and immediate restart of one or all nodes.
+    /// Kills one node or all nodes, and restarts them immediately.
     Kill,
-    /// One request of the burst, a series of requests to the victim at the start of the round. The field is the
-    /// request's position in the burst.
+    /// Sends one request of the *burst*, a series of requests that the victim receives at the start of the round. The
+    /// number is the request's position in the burst.
     Burst(u64),
 }
 
@@ -69,7 +73,7 @@ impl MoveId {
         MoveId(round * IDS_PER_ROUND + offset)
     }
 
-    /// Returns the number of the move's round. Round 0 is the setup round.
+    /// Returns the number of the move's round. Round 0 prepares the attack.
     pub(crate) fn round(self) -> u64 {
         self.0 / IDS_PER_ROUND
     }
@@ -89,9 +93,9 @@ impl MoveId {
 pub struct Moves {
     /// The IDs of the moves that shrinking has not removed.
     kept: Kept,
-    /// The time at which each move was first made.
+    /// For each move that has been made, the time at which it first happened.
     pub(crate) first_move_times: BTreeMap<MoveId, Duration>,
-    /// The move that caused each request, keyed by the index of its invocation in the history.
+    /// The move that caused each client operation. The key is the history index of the operation's invocation.
     pub(crate) operations: BTreeMap<usize, MoveId>,
 }
 
@@ -103,7 +107,7 @@ impl Moves {
         }
     }
 
-    /// Records a move and returns true. Returns false instead if shrinking has removed the move.
+    /// Returns whether a move is allowed, and records it if so. A move is allowed unless shrinking has removed it.
     pub(super) fn try_record(&mut self, id: MoveId, now: Duration) -> bool {
         let is_kept = self.kept.contains(id.0);
         if is_kept {
@@ -112,7 +116,8 @@ impl Moves {
         is_kept
     }
 
-    /// Returns the first round after `round` that shrinking has not removed.
+    /// Returns the number of the next round after `round`, skipping the rounds that shrinking has removed. Returns
+    /// `None` if no round is left.
     pub(super) fn next_kept_round(&self, round: u64) -> Option<u64> {
         match &self.kept {
             Kept::All => Some(round + 1),

@@ -1,9 +1,10 @@
-//! Samples the plan for each round of the adversary's attack. A plan depends only on the seed and the round number,
-//! never on what happened in the run.
+//! Samples the plan for each round of the adversary's attack. The adversary is a nemesis that watches the cluster,
+//! sends its own requests, and cuts network links. A plan depends only on the seed and the round number, never on what
+//! happened in the run.
 //!
-//! The probabilities were tuned on Raft implementations with one bug each. No single setting is best for all bugs:
-//! healing the network between two cuts exposes some bugs but masks others. Each seed therefore samples its own
-//! [`Probabilities`].
+//! The probabilities were tuned on Raft implementations with one bug each. No single setting is best for all bugs. For
+//! example, healing the network between two partitions exposes some bugs but masks others. Each seed therefore samples
+//! its own [`Probabilities`].
 //!
 //! The **victim** is the node that a round isolates, usually the leader. The nodes that are not isolated are
 //! **connected**. A **burst** is a series of requests to the victim. The **failover time** is the time that the
@@ -14,17 +15,19 @@ use rand::seq::IndexedRandom;
 
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// The number of keys that all rounds share. They are written in rotation on the connected side of the partition. With
-/// only one key, later or pending writes would mask a lost write.
+/// The number of keys that all rounds share. The adversary sends writes to the connected nodes, and cycles through
+/// these keys. If there were only one key, a later or pending write would mask a lost write.
 pub(super) const SHARED_KEY_COUNT: u64 = 2;
 
-/// The total number of keys: the shared keys, and three for the bursts sent to victims.
+/// The total number of keys: the shared keys, plus three keys for the bursts.
 pub(super) const KEY_COUNT: u64 = SHARED_KEY_COUNT + 3;
 
-/// The maximum number of requests in a burst. A burst makes the victim's log longer than the connected side's.
+/// The maximum number of requests in a burst. A burst of writes makes the victim's log longer than the logs of the
+/// connected nodes.
 const MAX_BURST_SIZE: u64 = 12;
 
-/// The probability that a round includes each optional step. The values are fixed for a whole run.
+/// For each optional part of a round, the probability that a round includes that part. The values are fixed for a whole
+/// run.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Probabilities {
     write_burst: f64,
@@ -54,8 +57,9 @@ impl Probabilities {
 /// The set of links that a round cuts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Cut {
-    /// The links between the victim's side and the rest. The victim's side is always a minority. `minority_fraction`
-    /// determines its size: 0 isolates only the victim, and a value near 1 isolates the largest possible minority.
+    /// The links between a minority and the other nodes. The minority includes the victim. `minority_fraction`
+    /// determines the size of that minority: 0 isolates only the victim, and a value near 1 isolates the largest
+    /// possible minority.
     Victim { minority_fraction: f64 },
     /// Each link is cut with probability ½.
     RandomLinks,
@@ -74,13 +78,14 @@ pub(super) struct Burst {
 /// The event that ends a round.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum EndCondition {
-    /// A write is acknowledged, so a leader has just committed and its followers may not know yet.
+    /// A client receives the acknowledgement of a write. At this moment, the leader has just committed the write, and
+    /// its followers may not know that yet.
     Acknowledgement,
-    /// A node takes over as leader, and has had no time to replicate anything. No writes are sent while the round waits
-    /// for this event.
+    /// A node takes over as leader. At this moment, it has not replicated anything yet. No writes are sent while the
+    /// round waits for this event.
     Takeover,
-    /// A node replies to a candidate. The next round intercepts that vote in flight, and may deliver it in a later
-    /// election.
+    /// A node sends its vote to a candidate. The next round intercepts the vote in flight, and may deliver it during a
+    /// later election.
     VoteReply,
     /// This multiple of the failover time has elapsed.
     Time(f64),
@@ -89,18 +94,19 @@ pub(super) enum EndCondition {
 /// The timing of a stall. A stall holds back all messages for a while and then delivers them at once.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Stall {
-    /// Starts at `after` and lasts for `length`, both multiples of the failover time. Requests time out, and
-    /// acknowledgements are stale when they arrive.
+    /// The stall begins once the round has run for `after`, and it lasts for `length`. Both values are multiples of the
+    /// failover time. Requests time out during the stall, and acknowledgements are stale when they arrive.
     Timed { after: f64, length: f64 },
-    /// Lasts from the start of one election to the start of the next, which produces rival candidates.
+    /// The stall lasts from the start of one election to the start of the next election. This produces two rival
+    /// candidates.
     AtCandidacy,
 }
 
 /// The nodes that a round kills and restarts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Crash {
-    /// The connected node that sends the nth message of the round. The node is killed right after it sends that
-    /// message.
+    /// The sender of message number `n`, where `n` is the value in this variant. Only the messages that connected nodes
+    /// send in this round are counted. The sender is killed right after it sends that message.
     Sender(u64),
     /// The victim, at the end of the round.
     Victim,
@@ -118,11 +124,15 @@ pub(super) struct Round {
     pub stall: Option<Stall>,
     /// How long the round continues after `end_condition` is met.
     pub end_delay: Option<f64>,
-    /// The key that is read in addition to the most recently acknowledged key.
+    /// An extra key for the adversary to read. It also reads the key of the most recently acknowledged write.
     pub read_key: u64,
+    /// Whether the network drops messages at random during the round.
     pub has_loss: bool,
+    /// Whether previously dropped messages are delivered at the start of the round.
     pub has_late_messages_at_start: bool,
+    /// Whether previously dropped messages are delivered when a new leader takes over.
     pub has_late_messages_at_takeover: bool,
+    /// Whether previously dropped messages are delivered when a node starts an election.
     pub has_late_messages_at_candidacy: bool,
     /// Whether messages sent before a takeover are delivered even if the next round cuts their link.
     pub delivers_messages_sent_before_takeover: bool,
@@ -171,7 +181,7 @@ impl Round {
             read_key: rng.random_range(0..KEY_COUNT),
             ..Round::setup()
         };
-        // Round 1 measures the failover time, so it must have no other faults.
+        // Round 1 measures the failover time, so its only fault is the isolation of the victim.
         if number == 1 {
             return base_round;
         }
@@ -191,8 +201,8 @@ impl Round {
                 length: rng.random_range(0.3..1.5),
             }
         });
-        // With rival candidates, end the round at the takeover, so that the next round partitions the candidates
-        // immediately. Otherwise, if both candidates won, each would depose the other.
+        // If there are rival candidates, end the round at the takeover, so that the next round separates the candidates
+        // immediately. If a bug lets both candidates win, this keeps the two leaders from deposing each other.
         let has_rival_candidates = stall == Some(Stall::AtCandidacy) && rng.random_bool(0.8);
         let end_condition = match rng.random_range(0..20) {
             _ if cut != base_round.cut => EndCondition::Time(rng.random_range(0.0..2.0)),
@@ -207,8 +217,8 @@ impl Round {
             EndCondition::Acknowledgement => {
                 maybe_sample(rng, 0.3, |rng| rng.random_range(0.0..0.6))
             }
-            // Extend the round more often after a takeover, because a new leader needs a few heartbeats to replicate
-            // the entries of earlier terms.
+            // An end delay is more likely after a takeover than after an acknowledgement, because a new leader needs a
+            // few heartbeats to replicate the entries of earlier terms.
             EndCondition::Takeover => maybe_sample(rng, 0.5, |rng| rng.random_range(0.0..1.0)),
             EndCondition::VoteReply | EndCondition::Time(_) => None,
         };
@@ -234,7 +244,7 @@ impl Round {
     }
 }
 
-/// Returns a sampled value with the given probability, and otherwise `None`.
+/// With the given probability, calls `sample` and returns its result. Otherwise returns `None`.
 fn maybe_sample<T>(
     rng: &mut ChaCha8Rng,
     probability: f64,

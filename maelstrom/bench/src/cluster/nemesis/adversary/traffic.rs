@@ -1,9 +1,10 @@
-//! Infers the current leader from the messages between nodes, without any knowledge of the protocol.
+//! Infers the current leader from the messages between nodes, without any knowledge of the protocol. The adversary, a
+//! nemesis that makes targeted attacks, uses the result to choose a victim.
 //!
 //! A message's **shape** is its type and its field names. A node makes a **broadcast** when it sends two messages of
-//! the same shape to different nodes at the same time. Shapes that are broadcast in a healthy cluster, such as
-//! heartbeats and replication, are **routine**. A node **takes over** as leader when it makes a routine broadcast after
-//! a non-routine broadcast, such as a request for votes.
+//! the same shape to different nodes at the same time. A broadcast is **routine** if its shape also occurs in the
+//! broadcasts of a healthy cluster. Heartbeats are routine, for example, but requests for votes are not. A node **takes
+//! over** as leader when it makes a non-routine broadcast and then a routine one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -12,15 +13,16 @@ use serde_json::value::RawValue;
 
 use crate::net::{Body, Message, is_reply};
 
-/// The longest time between two messages of one broadcast. In real time, a node that starts a thread for each peer
-/// needs about this long. A much longer window would mistake separate retries to different peers for a broadcast.
+/// The longest time between two messages of one broadcast. A node that starts a thread for each peer needs about this
+/// much real time to send a broadcast. With a much longer window, separate retries to different peers would look like a
+/// broadcast.
 const BROADCAST_WINDOW: Duration = Duration::from_millis(2);
 
-/// The number of recent messages that are used to find the busiest sender.
+/// The busiest sender is determined from this many of the most recent messages.
 const RECENT_SENDER_COUNT: usize = 6;
 
-/// The nesting depth to which a shape includes fields. Two levels cover a message that is wrapped in an envelope. A
-/// third level would include the replicated data.
+/// A shape includes this many levels of nested fields. Two levels are enough for a message that is wrapped in an
+/// envelope. A third level would include the replicated data.
 const SHAPE_DEPTH: usize = 2;
 
 /// The field names and the `type` of a message.
@@ -64,26 +66,29 @@ struct BroadcastStart {
     receivers: Vec<usize>,
 }
 
-/// The inference that can be drawn from a message about its sender.
+/// What a message reveals about its sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Observation {
+    /// The message reveals no new broadcast.
     NoBroadcast,
     /// A routine broadcast, such as a heartbeat.
     RoutineBroadcast,
-    /// A non-routine broadcast, so the sender has probably started an election.
+    /// A non-routine broadcast. The sender has probably started an election.
     Candidacy,
-    /// A routine broadcast after a non-routine one, so the sender has probably become leader. The field is the ID of
-    /// the broadcast's first message.
+    /// A routine broadcast after a non-routine one. The sender has probably become leader. The field is the ID of the
+    /// routine broadcast's first message.
     Takeover(u64),
 }
 
 /// Detects broadcasts, elections and takeovers in the messages between nodes.
 #[derive(Default)]
 pub(super) struct TrafficAnalyzer {
+    /// For each sender, the most recent message that may have started a broadcast.
     broadcast_starts: BTreeMap<usize, BroadcastStart>,
     recent_senders: VecDeque<usize>,
     last_broadcast: Option<Shape>,
     routine_shapes: BTreeSet<Shape>,
+    /// While this is true, the shape of every broadcast is added to `routine_shapes`.
     is_learning: bool,
     /// The nodes whose last broadcast was non-routine.
     candidates: BTreeSet<usize>,
@@ -139,8 +144,8 @@ impl TrafficAnalyzer {
             *first = new_start;
             return None;
         }
-        // Parsing is the adversary's main cost, so assume that the third and later messages of a broadcast have the
-        // shape of the first.
+        // The adversary spends most of its time parsing. To avoid that cost, assume that the third and later messages
+        // of a broadcast have the same shape as the first message.
         if first.receivers.len() > 1 {
             first.receivers.push(to);
             return None;
@@ -154,8 +159,9 @@ impl TrafficAnalyzer {
         Some((first.id, shape))
     }
 
-    /// Learns routine shapes from the last broadcast and from all broadcasts until `stop_learning` is called. Called
-    /// when the cluster has just acknowledged a write.
+    /// Starts to learn which shapes are routine. The most recent broadcast counts as routine, and so does every further
+    /// broadcast until `stop_learning` is called. Call this when the cluster has just acknowledged a write, which shows
+    /// that it is healthy.
     pub fn start_learning(&mut self) {
         self.is_learning = true;
         self.routine_shapes.extend(self.last_broadcast.clone());

@@ -1,4 +1,9 @@
-//! Tests of the log's format and of write failures.
+//! Tests the format of the message log, and how the log handles a full disk or an exhausted quota.
+//!
+//! A line of the log describes one event, with its time in microseconds. A send is
+//! `[time, message ID, sender, receiver, operation index, body]`, and a delivery is `[time, message ID]`. Any other
+//! event has a label as its third element, such as `"lost"`. The `origin` line gives the time at which the history
+//! began.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,11 +39,14 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
+/// Returns a network that writes its message log to a disk of `capacity` bytes. Also returns the disk, and the
+/// endpoints `n0`, `n1` and `c0`.
 fn logging_net(capacity: usize) -> (Net, Disk, [EndpointId; 3]) {
     let disk = Disk {
         text: Rc::default(),
         capacity,
     };
+    // `Recording::First(0)` keeps no events in memory. The log on disk is not affected.
     let mut net = Net::new(Latency::constant(ms(10)), Seed(1), Recording::First(0));
     net.keep_messages(MessageLog::new(disk.clone()));
     let endpoints = [("n0", Role::Node), ("n1", Role::Node), ("c0", Role::Client)];
@@ -50,6 +58,7 @@ fn logging_net(capacity: usize) -> (Net, Disk, [EndpointId; 3]) {
 fn log_records_every_message_event() {
     let (mut net, disk, [n0, n1, client]) = logging_net(usize::MAX);
     net.begin_history(ms(5));
+    // The client sends this request for the operation with index 3.
     net.send_for(Some(3), ms(5), client, n0, r#"{"type":"read"}"#.into());
     net.send(ms(6), n0, n1, "1".into());
     while net.next_delivery(ms(16)).is_some() {}
@@ -65,6 +74,7 @@ fn log_records_every_message_event() {
     net.faults().borrow_mut().remove_all();
     net.take_down(n1);
     net.bring_up(ms(200), n1);
+    // Closing the log reports no write error.
     assert!(net.into_journal(ms(5)).close_log().is_none());
     let text = String::from_utf8(disk.text.take()).unwrap();
     assert_eq!(
@@ -102,6 +112,7 @@ fn full_disk_stops_logging_without_failing_the_run() {
 fn full_log_omits_new_messages_but_still_records_fates() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mut log = super::MessageLog::new(file.reopen().unwrap());
+    // The quota allows one message and 1000 bytes.
     log.quota = crate::limits::Quota::new(1, 1000);
     let mut net = Net::new(
         Latency::constant(Duration::from_millis(1)),

@@ -1,4 +1,4 @@
-//! Tests the stores against naive reference models that follow their definitions directly.
+//! Tests the key-value services `seq-kv` and `lww-kv` against naive reference models.
 
 use std::collections::BTreeMap;
 
@@ -9,11 +9,15 @@ use crate::seed::{ChaCha8Rng, Seed};
 use crate::service::seq_kv::RETAINED_STATES;
 use crate::service::{LwwKv, Merges, SeqKv, Service};
 
-/// A reference model of `seq-kv` that keeps a full copy of the store for each state.
+/// A reference model of `seq-kv`, the sequentially consistent store. Each change creates a new state, and the model
+/// stores each state as a full copy of the store.
 #[derive(Default)]
 struct NaiveSeqKv {
+    /// The index of the newest state. The initial, empty state has index 0.
     newest_state: u64,
+    /// The most recent states, oldest first. At most `RETAINED_STATES` are kept.
     states: Vec<BTreeMap<String, Json>>,
+    /// For each requester (a node that uses the store), the index of the last state that it saw.
     requester_indices: BTreeMap<String, u64>,
 }
 
@@ -27,6 +31,8 @@ impl Service for NaiveSeqKv {
             .entry(requester.to_owned())
             .or_default();
         let chosen_index = rng.random_range(*index..=self.newest_state);
+        // Maelstrom keeps the states in a ring buffer. The index of a discarded state therefore refers to the newer
+        // state in the same slot.
         let states_back = (self.newest_state - chosen_index) as usize % self.states.len();
         let stale_state = &self.states[self.states.len() - 1 - states_back];
         let (response, state) = apply_to_store(stale_state, body);
@@ -45,11 +51,14 @@ impl Service for NaiveSeqKv {
     }
 }
 
-/// A reference model of `lww-kv`, ported directly from Maelstrom. Unlike `LwwKv`, it compares every key in a merge.
+/// A reference model of `lww-kv`, the last-write-wins store, ported directly from Maelstrom. The store has two
+/// replicas, and each request also triggers a merge whose source and destination are chosen at random. Unlike `LwwKv`,
+/// the model compares every key during a merge.
 #[derive(Clone, Default)]
 struct NaiveLwwKv {
     /// The logical clock and the entries of each replica.
     replicas: [(u64, Entries); 2],
+    /// Whether merges take effect (`Kept`) or are discarded (`Lost`).
     merges: Merges,
 }
 
@@ -126,7 +135,8 @@ fn apply_to_store(store: &BTreeMap<String, Json>, body: &Json) -> (Json, BTreeMa
     (response, store)
 }
 
-/// Generates a request. There are few keys, values and requesters, so that requests often conflict.
+/// Generates a random requester and request body. There are only a few keys, values and requesters, so requests often
+/// conflict.
 fn random_request(rng: &mut ChaCha8Rng) -> (String, Json) {
     let requester = format!("n{}", rng.random_range(0..4));
     let (key, from, to) = (

@@ -1,9 +1,12 @@
-//! Tests which states of `seq-kv` each requester can see.
+//! Tests which states of the `seq-kv` store are visible to each *requester* (a node that uses the store).
 //!
-//! States are numbered from 0, the empty store. A requester's **index** is the number of the last state that it saw.
-//! Each request is evaluated on a random state between that index and the newest state. If the request would change
-//! that state, it is evaluated again on the newest state. Error 20 means a missing key, and error 22 a compare-and-set
-//! mismatch. The `cas` helper returns 0 on success.
+//! The store's states are numbered, and state 0 is empty. A requester's *index* is the number of the last state that
+//! the requester saw. For each request, the store picks a random state between that index and the newest state, and
+//! evaluates the request there. If the request would modify the picked state, the store evaluates the request again on
+//! the newest state, and appends a new state.
+//!
+//! The test client's `read` and `cas` methods return an error code if the request fails. Error 20 means that the key is
+//! missing, and error 22 means that a compare-and-set found a different value. `cas` returns 0 on success.
 
 use super::*;
 use crate::service::seq_kv::RETAINED_STATES;
@@ -19,7 +22,8 @@ fn writer_reads_its_writes_but_new_requester_may_lag() {
         }
         *read_counts.entry(kv.read("n1", "k").as_u64()).or_insert(0) += 1;
     }
-    // The new requester sees each of the states 0 to 3 with probability 1/4. State 0 is empty and yields error 20.
+    // The new requester, `n1`, sees each of the states 0 to 3 with probability 1/4. States 1 to 3 yield the values 1 to
+    // 3, and the empty state 0 yields error 20.
     assert_eq!(
         read_counts.keys().copied().collect::<Vec<_>>(),
         [1, 2, 3, 20].map(Some)
@@ -45,6 +49,7 @@ fn reads_are_monotonic_per_requester() {
                 .filter(|&code| code != 20)
                 .unwrap_or(0);
             assert!(read >= previous_read, "read {read} after {previous_read}");
+            // State N holds the value N.
             assert_eq!(read, kv.service.index("n1"));
             previous_read = read;
         }
@@ -58,7 +63,8 @@ fn cas_is_evaluated_on_a_stale_state() {
         let mut kv = TestClient::<SeqKv>::new(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
-        // This compare-and-set would succeed on the newest state.
+        // This compare-and-set finds no key in state 0, and the wrong value in state 1. It succeeds in state 2, and
+        // then creates state 3. The three outcomes are equally likely.
         let outcome = kv.cas("n1", "k", 2, 3);
         let index = kv.service.index("n1");
         match outcome {
@@ -82,8 +88,8 @@ fn cas_failure_on_reevaluation_still_appends_a_state() {
         let mut kv = TestClient::<SeqKv>::new(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
-        // This compare-and-set would succeed only on state 1. If that state is chosen, the request is evaluated again
-        // on state 2.
+        // This compare-and-set would succeed only on state 1. If the store picks state 1, it evaluates the request
+        // again on state 2. The request fails there, but still creates state 3.
         if kv.cas("n1", "k", 1, 3) == 22 && kv.service.newest_state == 3 {
             rejected_count += 1;
             assert_eq!(kv.service.index("n1"), 3);
@@ -105,7 +111,8 @@ fn no_op_write_can_leave_the_requester_behind() {
         kv.write("n0", "other", 1);
         kv.write("n0", "other", 2);
         kv.write("n1", "k", 1);
-        // The write changes state 0, but not states 1 to 3.
+        // If the store picks state 0, the write by `n1` modifies `k` and creates state 4. In states 1 to 3, `k` is
+        // already 1, so the write is a no-op and `n1` stays at the picked state.
         match kv.service.newest_state {
             3 => lagging_count += u32::from(kv.service.index("n1") < 3),
             newest_state => assert_eq!((newest_state, kv.service.index("n1")), (4, 4)),
@@ -118,6 +125,8 @@ fn no_op_write_can_leave_the_requester_behind() {
     );
 }
 
+/// The store keeps only the newest `RETAINED_STATES` states, in a ring buffer. The number of a discarded state refers
+/// to whichever state now occupies the same slot. A higher index can therefore refer to an older state.
 #[test]
 fn far_behind_requester_can_see_the_store_go_backward() {
     let last_value = 3 * RETAINED_STATES;
@@ -133,7 +142,7 @@ fn far_behind_requester_can_see_the_store_go_backward() {
             .as_u64()
             .expect("the key exists in every retained state");
         let index = kv.service.index(&name);
-        // Only retained states are visible, regardless of the index.
+        // State N holds the value N. The read must come from a retained state, in the slot that the index refers to.
         assert!(read > last_value - RETAINED_STATES, "read {read}");
         assert_eq!(read % RETAINED_STATES, index % RETAINED_STATES);
         let second_read = kv.read(&name, "k").as_u64().expect("the key still exists");

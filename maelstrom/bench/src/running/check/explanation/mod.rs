@@ -10,19 +10,20 @@ use serde_json::{Value as Json, json};
 use crate::net::Intervention;
 use picture::Picture;
 
-/// An explanation of what went wrong in a run.
+/// An explanation of what went wrong in a run. Its *headline* is a one-sentence summary of the form `<claim>: <cause>.`
 #[derive(Clone, Debug)]
 pub struct Explanation {
     /// The name of the anomaly, such as `lost`.
     pub anomaly: String,
-    /// The first half of the headline, which states the anomaly without a final period: `n2 never got the value 22`.
+    /// The first half of the headline. It states the anomaly, as in `n2 never got the value 22`.
     pub claim: String,
-    /// The second half of the headline. It states the cause or, if the cause is unknown, details of the anomaly.
+    /// The second half of the headline. It states the cause. If the cause is unknown, it may give details of the
+    /// anomaly instead.
     pub cause: Option<String>,
     /// The kind of cause, such as `lost-update`; `None` if no cause is known.
     pub cause_name: Option<&'static str>,
-    /// The evidence for the cause or, if no cause is known, the outcome of replaying the run without faults. `None` if
-    /// there is neither.
+    /// The evidence for the cause. If no cause is known, this tells whether the run also fails without faults. It is
+    /// `None` if there is nothing to report.
     pub evidence: Option<Evidence>,
     /// The relevant events, in chronological order.
     pub events: Vec<Event>,
@@ -55,7 +56,7 @@ pub enum Record {
 }
 
 impl Record {
-    /// Returns the record's kind, as it appears in results and reports, and its index or ID.
+    /// Returns the variant's name and its index or ID. The name is the one that results and reports use.
     pub(crate) fn kind_and_id(self) -> (&'static str, u64) {
         match self {
             Record::Operation(index) => ("operation", index as u64),
@@ -65,25 +66,28 @@ impl Record {
     }
 }
 
-/// The evidence for the cause that an explanation gives.
+/// The evidence that supports an explanation. Most variants come from a *replay*, which simulates the run again with
+/// some faults removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Evidence {
     /// The recorded messages and faults show the cause.
     Records,
-    /// The run passes when it is replayed with this intervention, which delivers a dropped message or suspends a fault.
+    /// The run passes when it is replayed with the given intervention. An *intervention* delivers a dropped message or
+    /// suspends a fault.
     ReplayPasses(Intervention),
-    /// A replay with this intervention removes this anomaly but does not make the whole run pass. A replay without any
-    /// faults passes.
+    /// A replay with the given intervention no longer shows the explained anomaly, but does not pass either. A replay
+    /// without any faults passes.
     ReplayCures(Intervention),
     /// No cause is known, and the run passes when it is replayed without faults.
     NeedsFaults,
-    /// No cause is known, and the run still fails when it is replayed without faults.
+    /// No cause is known, and the failure does not depend on faults: the run also fails when it is replayed without
+    /// them.
     NeedsNoFaults,
 }
 
 impl Evidence {
-    /// Summarizes the replays in a sentence. Returns `None` if there were no replays.
+    /// Describes in one sentence what the replays showed. Returns `None` if this evidence involves no replay.
     fn summary(self) -> Option<String> {
         let describe_intervention = |intervention| match intervention {
             Intervention::Deliver(_) => "with the dropped message delivered",
@@ -114,7 +118,7 @@ impl Evidence {
 }
 
 impl Explanation {
-    /// Returns the one-sentence diagnosis: the anomaly and its cause.
+    /// Returns the headline, which states the anomaly and its cause.
     pub fn headline(&self) -> String {
         match &self.cause {
             Some(cause) => format!("{}: {cause}.", self.claim),
@@ -122,7 +126,7 @@ impl Explanation {
         }
     }
 
-    /// Summarizes the replays in a sentence. Returns `None` if the run was not replayed.
+    /// Describes in one sentence what the replays of the run showed. Returns `None` if the run was not replayed.
     pub fn replay_summary(&self) -> Option<String> {
         self.evidence?.summary()
     }

@@ -1,5 +1,7 @@
-//! Describes the contents of the diagram that illustrates the explanation of an anomaly. The layout is computed
-//! elsewhere.
+//! The contents of the diagram that accompanies an explanation of an anomaly. The layout is computed elsewhere.
+//!
+//! An explanation tells what happened as a list of *events*. The elements of the diagram refer to these events by
+//! index.
 
 use std::time::Duration;
 
@@ -9,7 +11,7 @@ pub enum Tone {
     /// Neutral context.
     #[default]
     Plain,
-    /// An established fact that the anomaly contradicts.
+    /// A fact that the history has established. The anomaly contradicts this fact.
     Established,
     /// A fact that is no longer true.
     Past,
@@ -19,7 +21,7 @@ pub enum Tone {
     Missing,
 }
 
-/// The diagram for an explanation. Its elements refer to the explanation's events by index.
+/// The diagram for an explanation.
 #[derive(Clone, Debug)]
 pub enum Picture {
     /// A space-time diagram of the nodes and their messages.
@@ -27,7 +29,7 @@ pub enum Picture {
     /// A dependency cycle: each transaction precedes the next, and the last precedes the first. Transaction *i*
     /// corresponds to event *i*.
     Cycle(Vec<Transaction>),
-    /// The contents of a log at each offset, as seen by different operations.
+    /// A table that compares what different operations saw in a Kafka-style log.
     Grid(Grid),
 }
 
@@ -38,9 +40,9 @@ pub struct Timeline {
     pub lanes: Vec<String>,
     /// The elements to draw.
     pub marks: Vec<Mark>,
-    /// The indices of the two events that contradict each other.
+    /// The indices of two events that contradict each other: first the correct event, then the wrong one.
     pub clash: Option<(usize, usize)>,
-    /// The missing set element as JSON, if the anomaly is about a missing element.
+    /// If the anomaly is that a set lacks an element, this is that element, as JSON.
     pub value: Option<String>,
 }
 
@@ -55,10 +57,11 @@ pub struct Mark {
     pub label: String,
     /// The mark's shape.
     pub shape: Shape,
-    /// The annotations drawn next to an operation: the client, and the node's reported state if it helps to explain the
-    /// operation.
+    /// The annotations that are drawn beside an operation. They name the client, and may also show the state that the
+    /// node reported at the time.
     pub beside: Vec<String>,
-    /// The start and end nodes, as indices into [`Timeline::lanes`]. They differ only for messages and partitions.
+    /// The lanes in which the mark starts and ends, as indices into [`Timeline::lanes`]. The two differ only for
+    /// messages and partitions.
     pub lanes: [usize; 2],
     /// The start time.
     pub from: Duration,
@@ -76,22 +79,22 @@ pub enum Shape {
     Message,
     /// An interval during which a node was in some state, such as holding a value or being the leader.
     Span,
-    /// A fault that affects the whole network.
+    /// A fault that affects the whole network, drawn as a band.
     Band,
     /// A fault that affects one node or the link between two nodes.
     Cut,
-    /// A note that something did not happen after a given time.
+    /// A note that says what failed to happen after the start time of the mark.
     Note,
 }
 
 /// A transaction in a dependency cycle.
 #[derive(Clone, Debug)]
 pub struct Transaction {
-    /// The client, and the node if it is known.
+    /// A label that names the client, and also the node if the node is known.
     pub client: String,
     /// The transaction's reads and writes.
     pub parts: Vec<Part>,
-    /// A short reason why this transaction precedes the next: `T2 did not see 6`.
+    /// A short reason why this transaction precedes the next, such as `T2 did not see 6`.
     pub reason: String,
 }
 
@@ -100,13 +103,13 @@ pub struct Transaction {
 pub struct Part {
     /// A description, such as `read key 13: 1 2 4 5`.
     pub text: String,
-    /// The value that the operation should have seen but missed.
+    /// A value that this read should have returned but did not.
     pub unseen: Option<String>,
-    /// The indices of the events for which this read or write is evidence.
+    /// The indices of the events that cite this read or write as evidence.
     pub events: Vec<usize>,
 }
 
-/// The contents of a log at each offset, as seen by different operations.
+/// A table that compares what different operations saw in a Kafka-style log. It has one column per offset.
 #[derive(Clone, Debug)]
 pub struct Grid {
     /// The heading above the columns, such as `offset of key 3`.
@@ -124,14 +127,14 @@ pub struct GridRow {
     pub event: usize,
     /// A description of the operation, such as `client 3 polled`.
     pub name: String,
-    /// The message at each offset.
+    /// One cell per column.
     pub cells: Vec<Cell>,
 }
 
-/// The message that an operation saw at an offset.
+/// The log entry that an operation saw at one offset.
 #[derive(Clone, Debug, Default)]
 pub struct Cell {
-    /// The message, or an empty string if the operation did not observe this offset.
+    /// The entry's value, or an empty string if the operation did not observe this offset.
     pub text: String,
     /// The cell's meaning, which determines its color.
     pub tone: Tone,

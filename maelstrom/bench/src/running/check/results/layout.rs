@@ -1,8 +1,8 @@
 //! Formats `results.edn` with Maelstrom's key order and line breaks.
 //!
-//! Scripts read that file with `grep` and `sed`, so they depend on both the order and the line breaks. A [`Value`]
-//! keeps its keys sorted, so this module restores the order by matching each map's keys against the lists in
-//! `KEY_ORDERS`.
+//! Users' scripts read that file with `grep` and `sed`, so they depend on both the order and the line breaks. A
+//! [`Value`] sorts the keys of its maps, which loses Maelstrom's order. To restore the order, this module looks up each
+//! map's keys in `KEY_ORDERS`.
 
 use std::cmp::Reverse;
 
@@ -14,9 +14,9 @@ pub(super) const MAELSTROM_LAYOUT: Layout = Layout {
     key_order: Some(sorted_entries),
 };
 
-/// The key order of each kind of map in Maelstrom's results.
+/// The key order for each kind of map in Maelstrom's results. Each string is a space-separated list of keys.
 const KEY_ORDERS: &[&str] = &[
-    // Common checkers, and operations.
+    // Maps that occur in all workloads.
     "latency-graph rate-graph valid?",
     "valid? count ok-count fail-count info-count by-f",
     "valid? ok-fraction",
@@ -58,8 +58,9 @@ const KEY_ORDERS: &[&str] = &[
     "key scc sources",
 ];
 
-/// Sorts a map's entries using the list in `KEY_ORDERS` that shares the most keys with the map. Keys that are not in
-/// that list come last. Numeric keys, such as quantiles, are in ascending order.
+/// Returns a map's entries in Maelstrom's order. The order comes from the best-matching list in `KEY_ORDERS`, which is
+/// the list that has the most keys in common with the map. Keys that are missing from that list come last. Numeric
+/// keys, such as quantiles, are sorted in ascending order.
 fn sorted_entries(map: &Map) -> Vec<(&Value, &Value)> {
     let position_in = |order: &str, key: &Value| {
         let name = key.as_keyword()?;
@@ -86,7 +87,7 @@ mod tests {
     use super::*;
     use crate::edn::{self, InOrder};
 
-    /// A parsed results map. Parsing sorts the keys, so the original order is lost.
+    /// A parsed `results.edn`. Parsing sorts the keys, so printing this value has to restore their original order.
     struct ParsedResults(Value);
 
     impl fmt::Display for ParsedResults {

@@ -1,3 +1,5 @@
+//! Tests how the results of several checkers are combined and printed.
+
 use super::*;
 use crate::check::CheckerError;
 use crate::workload::{Echo, GSet, LinKv, TxnListAppend};
@@ -37,7 +39,8 @@ fn results_include_every_checker() {
 fn overall_verdict_is_the_worst_of_all_checkers() {
     let unknown_results = check("0 invoke add 1\n0 ok add 1", GSet);
     assert_eq!(unknown_results.verdict(), Verdict::Unknown);
-    // No operation succeeded, so the `stats` checker's invalid verdict overrides the workload's unknown verdict.
+    // No operation succeeded, so the `stats` checker reports `Invalid`. That overrides the workload checker's
+    // `Unknown`.
     let invalid_results = check("0 invoke add 1\n0 info add 1", GSet);
     assert_eq!(invalid_results.workload().verdict(), Verdict::Unknown);
     assert_eq!(invalid_results.verdict(), Verdict::Invalid);
@@ -58,6 +61,7 @@ fn overall_verdict_is_the_worst_of_all_checkers() {
 fn malformed_history_has_unknown_verdict() {
     let well_formed = "0 invoke add 1\n1 invoke add 2\n0 fail add 1\n1 fail add 2";
     assert_eq!(check(well_formed, GSet).verdict(), Verdict::Invalid);
+    // Turn client 1 into client 0, which then invokes a second operation while its first is still pending.
     let results = check(&well_formed.replace('1', "0"), GSet);
     assert_eq!(results.verdict(), Verdict::Unknown);
     assert_eq!(results.findings()[0].operations, [1]);
@@ -96,6 +100,7 @@ fn alternate_format_is_indented() {
 #[test]
 fn only_fatal_checker_error_forces_unknown_verdict() {
     let mut results = check("0 invoke txn []\n0 fail txn []", TxnListAppend);
+    // No operation succeeded, so the `stats` checker reports `Invalid`. Only a fatal error overrides that verdict.
     results.workload = Rc::new(CheckerError::new("odd"));
     assert_eq!(results.verdict(), Verdict::Invalid);
     results.workload = Rc::new(CheckerError::fatal("odd"));
@@ -112,7 +117,8 @@ fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
         results.interrupt(Duration::from_millis(1_500));
         results
     };
-    // The missing value may still have been in flight to the reading node, so a later read might have returned it.
+    // Client 1's read lacks the value 1, but that proves nothing. The value may still have been in flight when the run
+    // was interrupted, and a later read might have returned it.
     let text = "0 invoke add 1\n0 ok add 1\n1 invoke read nil\n1 ok read []\n0 invoke read nil\n0 info \
                 read nil";
     let missing_value_results = check_interrupted(text, &GSet);

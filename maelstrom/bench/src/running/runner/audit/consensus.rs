@@ -1,5 +1,5 @@
-//! Checks two safety properties of consensus against the states that nodes report on stderr: each term has at most one
-//! leader, and a committed entry never changes.
+//! Checks two safety properties of consensus: each term has at most one leader, and a committed entry never changes.
+//! The check uses the states that nodes report on stderr, as JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::{Finding, WarningKind, format_seconds, short_excerpt};
 use crate::trace::LEADER_ROLES;
 
-/// A log entry that a node reported as committed.
+/// A log entry that `node` reported as committed at time `at`.
 #[derive(Clone)]
 struct CommittedEntry {
     at: Duration,
@@ -17,7 +17,7 @@ struct CommittedEntry {
     entry: Json,
 }
 
-/// Two different entries that were reported as committed at one index.
+/// Two different entries that were both reported as committed at the same log index.
 struct EntryChange {
     index: u64,
     old: CommittedEntry,
@@ -26,17 +26,18 @@ struct EntryChange {
 
 #[derive(Default)]
 pub(super) struct ConsensusCheck {
-    /// The nodes that claimed to lead each term, with the time of each node's first claim, in chronological order.
+    /// For each term, the nodes that claimed to be its leader, in chronological order. Each node is paired with the
+    /// time of its first claim.
     leaders: BTreeMap<u64, Vec<(usize, Duration)>>,
-    /// The first report of each committed entry, keyed by log and entry index. Nodes that report a term share one
-    /// replicated log, identified by `None`. A node that reports no term may have a log of its own, identified by
-    /// `Some(node)`.
+    /// The first report of each committed entry. The key is `(owner, index)`, where `owner` identifies a log. Nodes
+    /// that report a term are assumed to share one replicated log, whose owner is `None`. A node that reports no term
+    /// may have a separate log, whose owner is `Some(node)`.
     committed: BTreeMap<(Option<usize>, u64), CommittedEntry>,
     changed_indices: BTreeSet<u64>,
     first_change: Option<EntryChange>,
     max_log_len: usize,
-    /// Whether entry indices are unknown, because a node reports only the tail of its log without the `before` field
-    /// that gives the tail's offset.
+    /// Whether the indices of some entries are unknown. A node may report only the tail of its log, and should then
+    /// give the number of omitted entries in the field `before`. Without that field, the indices are unknown.
     has_unknown_indices: bool,
 }
 
@@ -134,8 +135,8 @@ impl ConsensusCheck {
     }
 }
 
-/// Returns whether two reports for the same index describe different entries. If both have a term, only the terms are
-/// compared, so other fields, such as an "applied" flag, may vary. Otherwise the whole entries are compared.
+/// Returns whether two entries at the same index differ. If both entries have a term, only the terms are compared,
+/// because other fields (such as an "applied" flag) may legitimately change. Otherwise, the whole entries are compared.
 fn entries_differ(a: &Json, b: &Json) -> bool {
     match (a.get("term"), b.get("term")) {
         (Some(a), Some(b)) => a != b,

@@ -1,4 +1,4 @@
-//! Detects deadlocks: nodes that wait for each other's replies while their clients time out.
+//! Detects deadlocks. In a deadlock, nodes wait for each other's replies, and their clients' requests time out.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -9,12 +9,12 @@ use crate::check::stats::NEVER_OK;
 use crate::history::Process;
 use crate::net::Body;
 
-/// The minimum time that a node must wait to be considered deadlocked. Correct nodes also wait for elections and lease
-/// expiries, but not this long.
+/// A node must have waited at least this long to count as deadlocked. A correct node also waits at times, for example
+/// for an election or for a lease to expire, but never this long.
 const MIN_WAIT: Duration = Duration::from_secs(3);
 
-/// The maximum number of unanswered requests kept per link (a sender and a receiver). Only the oldest request is
-/// reported.
+/// The maximum number of unanswered requests to remember per *link*, which is a pair of a sender and a receiver. A
+/// small number is enough, because a warning mentions only the oldest request on each link.
 const MAX_REQUESTS_PER_LINK: usize = 32;
 
 /// A request that was delivered but has not been answered.
@@ -24,12 +24,13 @@ struct Request {
     body: Body,
 }
 
+/// Tracks which nodes are waiting for replies from which other nodes.
 #[derive(Default)]
 pub(super) struct WaitForGraph {
-    /// For each link, the requests that were delivered after the last answered request.
+    /// The unanswered requests on each link, oldest first. A reply removes its own request and all older requests.
     requests: BTreeMap<Link, VecDeque<Request>>,
-    /// For each node, the time at which a new message from that node was last delivered. Retries and heartbeats do not
-    /// count as new.
+    /// For each node, the last time that a new message from that node was delivered. Retries and heartbeats do not
+    /// count as new messages.
     last_progress: BTreeMap<usize, Duration>,
 }
 
@@ -55,7 +56,8 @@ impl WaitForGraph {
         };
         match requests.iter().position(|request| request.id == id) {
             Some(position) => drop(requests.drain(..=position)),
-            // The reply may belong to a later request that did not fit into the queue.
+            // The queue is full, so the reply may belong to a later request that was never stored. All stored requests
+            // are older than such a request.
             None if requests.len() == MAX_REQUESTS_PER_LINK => requests.clear(),
             None => {}
         }
@@ -65,7 +67,7 @@ impl WaitForGraph {
         self.requests.retain(|link, _| !link.contains(&node));
     }
 
-    /// Returns a finding that describes the shortest cycle in the wait-for graph, if there is a cycle.
+    /// Reports the shortest cycle of waiting nodes as a deadlock. Returns `None` if there is no cycle.
     pub fn finding(&self, run: &CompletedRun<'_>) -> Option<Finding> {
         let oldest_requests = self
             .requests
@@ -78,7 +80,7 @@ impl WaitForGraph {
             return None;
         }
         let candidates = stuck_nodes(run);
-        // A node that keeps sending new messages is not blocked, even if earlier requests are unanswered.
+        // A node that keeps sending new messages is not blocked, even if some of its earlier requests are unanswered.
         let is_blocked = |node: &usize| {
             self.last_progress
                 .get(node)
@@ -106,8 +108,9 @@ impl WaitForGraph {
     }
 }
 
-/// Returns the nodes that stopped answering some type of client request: after the last fault, all requests of that
-/// type timed out for at least `MIN_WAIT`, and none was answered later.
+/// Returns the nodes that stopped answering some type of client request. Such a node let every request of that type
+/// time out, from some point after the last fault until the end of the run. These timeouts must span at least
+/// `MIN_WAIT`.
 fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
     let last_fault_end = run
         .faults
@@ -115,8 +118,9 @@ fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         .map(|fault| fault.to)
         .max()
         .unwrap_or_default();
-    // For each node and operation type (`f`), the invocation time of the first unanswered request and the time of the
-    // latest timeout.
+    // Maps a node and an operation type (`f`) to the current streak of timeouts. The streak runs from the invocation of
+    // its first request to the timeout of its latest request. Operation types that are not expected to succeed
+    // (`NEVER_OK`) are ignored.
     let mut unanswered: BTreeMap<(&str, &str), (Duration, Duration)> = BTreeMap::new();
     for (invocation, completion) in run.history.pairs() {
         let Process::Client(process) = invocation.process else {
@@ -140,7 +144,7 @@ fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         .collect()
 }
 
-/// Returns the links of the shortest cycle through `start`, found by breadth-first search.
+/// Returns the links of the shortest cycle through the node `start`. Uses breadth-first search.
 fn shortest_cycle(waits: &BTreeMap<Link, &Request>, start: usize) -> Option<Vec<Link>> {
     let mut visited = BTreeSet::new();
     let mut paths = VecDeque::from([(start, Vec::new())]);

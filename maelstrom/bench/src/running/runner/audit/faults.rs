@@ -1,9 +1,12 @@
-//! Detects network faults that never dropped a message. The run did not test whether the nodes tolerate such a fault.
+//! Warns about network faults that were injected but never dropped a message. Such a fault is called *untested*,
+//! because the run does not show whether the nodes tolerate it.
 
 use super::{CompletedRun, Finding, WarningKind, format_seconds};
 
+/// Returns one finding for each untested kind of fault.
 pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
     let counts = run.fault_counts;
+    // `dropped` counts the messages that partitions dropped, and `lost` counts the messages that were lost at random.
     let kinds = [("partition", counts.dropped), ("loss", counts.lost)];
     let untested_kinds = kinds.into_iter().filter(|(_, drop_count)| *drop_count == 0);
     let findings = untested_kinds.filter_map(|(name, _)| {
@@ -12,6 +15,8 @@ pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
             kind: WarningKind::UntestedFault,
             node: None,
             count: faults().count() as u64,
+            // The text describes the first fault of this kind. The full warning puts a label before it, such as "1
+            // fault that dropped nothing".
             text: format!(
                 "the {name} at {}. This run does not show that the nodes tolerate this kind of fault. Try another \
                  seed, or a shorter --nemesis-interval",

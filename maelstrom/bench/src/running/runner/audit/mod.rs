@@ -1,7 +1,8 @@
-//! Detects bugs that Maelstrom's checkers miss. These bugs are reported as warnings and do not change the verdict.
+//! The *audit* is a set of extra checks for bugs that Maelstrom's checkers miss. It reports these bugs as warnings,
+//! which do not change the verdict.
 //!
-//! These checks are called the audit. The audit observes messages and node states during the run, so it works for both
-//! real and simulated nodes, and needs no stored files. `docs/explanations.md` describes the rule behind each warning.
+//! The audit observes messages and node states while a test runs. It needs no stored files, and works for both real and
+//! simulated nodes. `docs/explanations.md` describes what triggers each warning.
 
 mod consensus;
 mod deadlock;
@@ -28,8 +29,8 @@ use crate::net::{Body, CausalPast, EndpointId, FaultCounts, Net, Role, is_reply}
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// Returns the warnings that can be derived from the history alone. Use this if Eddy did not observe the run's
-/// messages.
+/// Returns the warnings that can be derived from the history alone. Use this function for a run whose messages are not
+/// available.
 pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> Vec<Warning> {
     let run = CompletedRun::new(history, settings, FaultCounts::default(), history.end());
     let mut warnings = Warnings::default();
@@ -42,14 +43,16 @@ pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Finding {
     pub kind: WarningKind,
-    /// The index of the affected node, if there is one.
+    /// The index of the affected node, or `None` if the problem is not specific to one node.
     pub node: Option<usize>,
+    /// The number of occurrences.
     pub count: u64,
     /// A description of the first occurrence, as a sentence without a final period.
     pub text: String,
 }
 
-/// The sender and receiver of a message. Nodes are identified by node index, and clients by endpoint index.
+/// The sender and the receiver of a message. A node is identified by its index in the list of nodes, and a client by
+/// its index in the network's list of all endpoints.
 #[derive(Clone, Copy)]
 pub(super) enum Route {
     Peers { from: usize, to: usize },
@@ -58,7 +61,7 @@ pub(super) enum Route {
 }
 
 impl Route {
-    /// Returns the route of a message, or `None` if the sender or the receiver is a service.
+    /// Returns the route of a message, or `None` if the sender or the receiver is a service, such as `lin-kv`.
     pub fn of(net: &Net, src: EndpointId, dest: EndpointId) -> Option<Route> {
         let (from, to) = (src.index(), dest.index());
         match (net.role(src), net.role(dest)) {
@@ -103,7 +106,7 @@ impl<'a> CompletedRun<'a> {
     }
 }
 
-/// The observations of the audit so far. All times are relative to the start of the history.
+/// The state of all checks during a run. All times are relative to the start of the history.
 pub(super) struct Audit {
     consensus: consensus::ConsensusCheck,
     offsets: offsets::OffsetCheck,
@@ -126,7 +129,8 @@ impl Audit {
         }
     }
 
-    /// Enables side-channel detection, if the named workload supports it.
+    /// Enables the side-channel check, if it supports `workload`. That check detects nodes that share data without
+    /// sending messages, for example through a file.
     pub fn enable_side_channel_check(&mut self, workload: &str) {
         self.side_channels = side_channel::SideChannelCheck::new(workload);
     }
@@ -138,9 +142,10 @@ impl Audit {
         }
     }
 
-    /// Records that an operation completed on `node`. The completion must be the last entry of the history. `past` is
-    /// the causal past of the operation's client: the requests that may have influenced that client through a chain of
-    /// messages.
+    /// Records that an operation completed on `node`. The completion must be the last entry of the history.
+    ///
+    /// `past` holds the requests that may have influenced the operation's result. A request is included if a chain of
+    /// messages leads from that request to the operation's client.
     pub fn record_completion(&mut self, node: usize, history: &History, past: &CausalPast) {
         if let Some(completion) = history.iter().next_back() {
             self.side_channels
@@ -154,6 +159,7 @@ impl Audit {
             Route::Peers { from, to } if from != to => {
                 self.has_peer_traffic = true;
                 if let Some(id) = IdField::find(body, &IN_REPLY_TO) {
+                    // This message is a reply, so the link of its request has the opposite direction.
                     self.retries.record_reply([to, from], id.value);
                     self.wait_for_graph.record_reply([to, from], id.value);
                 }
@@ -178,6 +184,7 @@ impl Audit {
             && !is_reply_body(body)
         {
             let id = IdField::find(body, &MSG_ID);
+            // The first delivery of a message shows that the sender makes progress. A repeated delivery does not.
             if self
                 .retries
                 .record_delivery(at, [from, to], id.as_ref(), body)
@@ -203,7 +210,7 @@ impl Audit {
         self.wait_for_graph.forget_node(node);
     }
 
-    /// Returns the safety violations. They are valid findings even if the run did not complete.
+    /// Returns the safety violations. These findings hold even if the run ended early.
     pub fn violations(
         &self,
         workload: &str,
@@ -219,12 +226,13 @@ impl Audit {
             .collect()
     }
 
-    /// Returns findings for the messages that nodes were still retrying when the run ended.
+    /// Returns findings about endless retries: messages that nodes were still resending when the run ended.
     pub fn endless_retries(&self, run: &CompletedRun<'_>) -> Vec<Finding> {
         self.retries.findings(run)
     }
 
-    /// Returns findings about expected events that never happened. They are only meaningful if the run completed.
+    /// Returns findings about things that should have happened but did not, such as a write that never became readable.
+    /// These findings are meaningful only if the run finished normally.
     pub fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Finding> {
         let mut findings = writes::findings(run);
         match self.wait_for_graph.finding(run) {
@@ -232,8 +240,8 @@ impl Audit {
             Some(deadlock) => findings.push(deadlock),
             None => findings.extend(self.endless_retries(run)),
         }
-        // Warn about faults that dropped no message only if the nodes exchange messages. Otherwise no network fault
-        // could have an effect, whatever the seed.
+        // `faults::findings` warns if a network fault never dropped a message. That warning is useless if the nodes
+        // never talk to each other, because then there is nothing to drop.
         if self.has_peer_traffic {
             findings.extend(faults::findings(run));
         }
@@ -252,23 +260,26 @@ fn has_field(body: &str, name: &Finder<'_>) -> bool {
     name.find(body.as_bytes()).is_some()
 }
 
-/// Returns whether a body is a reply, which means that it has a nonzero `in_reply_to`. A text search usually decides
-/// this. The body is parsed only if the field is present but the search cannot extract its number.
+/// Returns whether a body is a reply, that is, whether it has a nonzero `in_reply_to`. Tries a fast text search first.
+/// Parses the body as JSON only if the search finds the field but cannot extract its number.
 fn is_reply_body(body: &str) -> bool {
     has_field(body, &IN_REPLY_TO)
         && IdField::find(body, &IN_REPLY_TO).map_or_else(|| is_reply(body), |id| id.value != 0)
 }
 
-/// The value of a numeric field such as `msg_id`, and the body text before and after the field.
+/// A numeric field of a message body, such as `msg_id`.
 struct IdField<'a> {
     value: u64,
+    /// The text of the body before the field, and the text after it.
     surrounding_text: [&'a str; 2],
 }
 
 impl<'a> IdField<'a> {
-    /// Finds a field by its quoted name. This searches the text, because parsing every body would make simulations
-    /// several times slower. Returns `None` if the field is missing or not a number, or if the name appears twice, as
-    /// in a body that wraps another message.
+    /// Finds the field whose name (including the quotes) matches `name`. Uses a text search, because parsing every body
+    /// would make simulations several times slower.
+    ///
+    /// Returns `None` if the field is missing or is not a number. Also returns `None` if the name appears twice, which
+    /// can happen if the body wraps another message.
     fn find(body: &'a str, name: &Finder<'_>) -> Option<IdField<'a>> {
         let start = name.find(body.as_bytes())?;
         let (before, rest) = (&body[..start], &body[start + name.needle().len()..]);
@@ -287,7 +298,7 @@ fn format_seconds(at: Duration) -> String {
     format!("{:.3} s", at.as_secs_f64())
 }
 
-/// Truncates a message body or a log entry so that it fits in a one-line warning.
+/// Truncates text, such as a message body, so that it fits in a one-line warning.
 pub(super) fn short_excerpt(text: &str) -> String {
     crate::text::shortened(text, 70)
 }

@@ -1,5 +1,8 @@
-//! Detects committed offsets that decrease or disappear in the Kafka workload. The check parses messages, because
-//! Maelstrom's client ignores the offsets that `list_committed_offsets` returns, so they are not in the history.
+//! Detects committed offsets that decrease or disappear in the Kafka workload.
+//!
+//! A node *lists* an offset when it returns the offset in a reply to `list_committed_offsets`. Maelstrom's client
+//! discards the listed offsets, so they are missing from the history. This check therefore parses the messages
+//! themselves.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,13 +14,14 @@ use crate::net::Body;
 use crate::trace::FaultInterval;
 use crate::workload::Settings;
 
-/// The time allowed, in addition to two round trips, for a node to forward an acknowledged commit to the node that owns
-/// the key. At the request rate of the Fly.io challenges, the workload stops using a key after about a second, so a
-/// much longer time would leave nothing to check.
+/// How long a node may take to forward an acknowledged commit to the node that owns the key. Two network round trips
+/// are added to this time.
+///
+/// The value cannot be much larger. At the request rate of the Fly.io challenges, the workload uses each key for only
+/// about a second. A longer allowance would cover all requests for the key, so none would be checked.
 const FORWARDING_TIME: Duration = Duration::from_millis(100);
 
-/// The time allowed for replicating a commit. Because of this delay, an older commit on one node may overwrite a newer
-/// commit on another node.
+/// How long a commit may take to reach the other nodes. Two network round trips are added to this time.
 const REPLICATION_TIME: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
@@ -47,11 +51,12 @@ impl Message {
     }
 }
 
-/// The endpoint of a client, and the `msg_id` of its request.
+/// Identifies a request by the client's endpoint index and the request's `msg_id`.
 type RequestId = (usize, u64);
 
 /// A request that has no reply yet.
 struct PendingRequest {
+    /// The time of the request.
     at: Duration,
     node: usize,
     keys: Vec<String>,
@@ -72,14 +77,17 @@ struct Commit {
 struct Regression {
     key: String,
     commit: Commit,
+    /// The offset in the reply, or `None` if the reply omitted the key.
     listed_offset: Option<i64>,
+    /// The time of the `list_committed_offsets` request.
     at: Duration,
 }
 
 pub(super) struct OffsetCheck {
-    /// How long after acknowledging a commit a node may still list the previous offset.
+    /// After a node acknowledges a commit, it may keep listing the previous offset for this long.
     grace_period: Duration,
-    /// An older commit may overwrite a newer commit if the two are at most this far apart in time.
+    /// Replication can reorder two commits that are at most this far apart in time. The older commit may then overwrite
+    /// the newer one.
     reordering_window: Duration,
     pending: BTreeMap<RequestId, PendingRequest>,
     commits: BTreeMap<String, Vec<Commit>>,
@@ -89,6 +97,7 @@ pub(super) struct OffsetCheck {
 
 impl OffsetCheck {
     pub fn new(settings: &Settings) -> OffsetCheck {
+        // A single-node cluster needs no allowance. Otherwise add two round trips (four times the one-way latency).
         let with_network_delay = |time: Duration| match settings.nodes.len() {
             1 => Duration::ZERO,
             _ => time.saturating_add(settings.latency.saturating_mul(4)),
@@ -155,8 +164,8 @@ impl OffsetCheck {
         }
     }
 
-    /// Compares a listed offset with the last commit that the same node had acknowledged more than `grace_period`
-    /// earlier, and returns the regression, if any.
+    /// Returns a regression if the node listed too low an offset for `key`. The expected offset comes from the last
+    /// commit that this node acknowledged. A commit counts only after its `grace_period` has passed.
     fn find_regression(
         &self,
         list_request: &PendingRequest,
@@ -170,8 +179,8 @@ impl OffsetCheck {
             commit.node == Some(list_request.node)
                 && commit.acknowledged_at.is_some_and(is_past_grace_period)
         })?;
-        // A lower offset is not always a bug: clients may commit a lower offset, and a node may keep either the highest
-        // or the latest offset.
+        // A lower offset is not a bug if another commit explains it. Clients may commit a lower offset than before, and
+        // a node may keep either the highest or the latest offset.
         let explains_listed_offset = |other: &Commit| {
             let is_recent =
                 |at: Duration| at.saturating_add(self.reordering_window) >= commit.requested_at;
@@ -187,16 +196,18 @@ impl OffsetCheck {
         )
     }
 
-    /// Stops checking a killed node's commits, because no challenge requires committed offsets to be durable.
+    /// Excludes a killed node's commits from the check. No challenge requires committed offsets to survive a crash.
     pub fn forget_node(&mut self, node: usize) {
         for commit in self.commits.values_mut().flatten() {
             commit.node = commit.node.filter(|receiver| *receiver != node);
         }
     }
 
-    /// Returns a finding for each node with a regression, unless a fault can explain the node's first regression.
-    /// During a fault, a node may query a replica or a deposed leader that lacks the commit. That is tolerated, because
-    /// the only consequence is that consumers read some messages again.
+    /// Returns a finding for each node that had a regression.
+    ///
+    /// A node is skipped if its first regression overlaps a fault. During a fault, the node may get the offset from a
+    /// stale replica or a deposed leader. The check tolerates this, because the only consequence is that consumers read
+    /// some messages again.
     pub fn findings(
         &self,
         nodes: &[String],

@@ -1,5 +1,5 @@
-//! Detects two kinds of impossible reads that Maelstrom's checkers accept: a read of a value that nobody wrote, and a
-//! read that misses an earlier write of its own transaction.
+//! Detects two kinds of impossible reads that Maelstrom's checkers do not report. One kind returns a value that nobody
+//! wrote. The other kind misses an earlier write in the same transaction.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,8 +32,10 @@ struct ReadCheck<'a> {
 }
 
 impl<'a> ReadCheck<'a> {
-    /// Checks only the last read of each client. That is enough because sets only grow, and checking every read would
-    /// take quadratic time.
+    /// Checks that the reads of a set return only elements that some client added.
+    ///
+    /// Only the last read of each client is checked, because checking every read would take quadratic time. Sets only
+    /// grow, so a wrong element in an earlier read is also in the last read.
     fn check_set(&mut self) {
         let clients = || self.history.clients();
         let added_elements: BTreeSet<Cow<'_, Value>> = clients()
@@ -62,7 +64,7 @@ impl<'a> ReadCheck<'a> {
     }
 
     fn check_transactions(&mut self) {
-        // The invocation that requested each write, by key and value.
+        // Maps each `(key, value)` pair to the invocation of the transaction that wrote it.
         let mut writers: BTreeMap<(&Value, Cow<'_, Value>), &Operation> = BTreeMap::new();
         for txn in self.history.clients().filter(|op| op.f == "txn") {
             match txn.kind {
@@ -78,6 +80,10 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
+    /// Checks the reads of one successful transaction.
+    ///
+    /// A read of a list must contain the transaction's latest append to that list. A read of a register must return the
+    /// transaction's latest write, unless another transaction may have overwritten that write.
     fn check_transaction(
         &mut self,
         txn: &'a Operation,
@@ -123,9 +129,11 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
-    /// Returns whether a write of transaction `other` may have been applied between two micro-operations of `txn`. The
-    /// read-uncommitted isolation level allows that. It is ruled out only if `other` is `txn` itself, or completed
-    /// earlier on the same node, because a write from another node can arrive at any time.
+    /// Returns whether a write by transaction `other` may have been applied between two micro-operations of `txn`, as
+    /// the read-uncommitted isolation level allows.
+    ///
+    /// Returns `false` in only two cases: `other` is `txn` itself, or `other` completed on the same node before `txn`
+    /// began. A write from a different node can arrive at any time.
     fn may_interleave(&self, other: &Operation, txn: &Operation) -> bool {
         let invocation_index = self.history.invocation(txn).unwrap_or(txn).index;
         let other_completed_first = self.history.completion(other).is_some_and(|completion| {
@@ -142,8 +150,8 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
-    /// Records an impossible read. `describe` returns a description of the operation, and is called only for the first
-    /// read of each kind.
+    /// Counts an impossible read. If this is the first finding of this `kind`, also calls `describe` to get a
+    /// description of the read.
     fn report(
         &mut self,
         kind: WarningKind,
@@ -177,7 +185,7 @@ fn normalize(value: &Value) -> Cow<'_, Value> {
     }
 }
 
-/// Formats a value as truncated JSON, so that `"7"` can be distinguished from `7`.
+/// Formats a value as JSON, and truncates the text if it is long. JSON shows the difference between `"7"` and `7`.
 fn json_excerpt(value: &Value) -> String {
     short_excerpt(&value.to_plain_json().to_string())
 }

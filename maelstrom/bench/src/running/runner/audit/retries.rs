@@ -1,9 +1,13 @@
-//! Detects messages that a node keeps resending until the run ends, even though the messages are delivered.
+//! Detects *endless retries*: a node keeps resending a message until the run ends, although the network delivers the
+//! message.
 //!
-//! Heartbeats and periodic gossip also repeat, so a repeated message counts as a retry only in two cases. In the first
-//! case, the message expects a reply that never comes. In the second, many different messages repeat on one link (from
-//! one sender to one receiver). Gossip does not cause that, because each gossip message supersedes the previous one.
-//! Identical messages do not count as retries if each forwards a separate client request.
+//! A *link* is the connection from one sender to one receiver. Heartbeats and periodic gossip also send the same
+//! message over a link many times. A repeated message therefore counts as a retry only in two cases. In the first case,
+//! the message expects a reply that never comes. In the second case, the sender keeps resending many different messages
+//! over one link. Gossip does not look like that, because a node stops resending an old gossip message once it has a
+//! newer one.
+//!
+//! Clients may also send many identical requests. A node that forwards each of them is not retrying.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
@@ -19,28 +23,29 @@ use super::{
 use crate::net::Body;
 use crate::trace::scalars;
 
-/// The minimum number of deliveries of an endless retry. Duplication and slow replies can explain two or three
-/// deliveries.
+/// A message must be delivered at least this many times to count as an endless retry. Two or three deliveries are
+/// normal if the network duplicates messages or a reply is slow.
 const MIN_DELIVERIES: u32 = 5;
 
-/// The minimum time between the first and last delivery of an endless retry. This excludes short bursts of identical
-/// messages, such as the same increment from several clients.
+/// The deliveries of a message must span at least this much time to count as an endless retry. This excludes short
+/// bursts of identical messages, for example when several clients add the same number to a counter.
 const MIN_RETRY_DURATION: Duration = Duration::from_secs(3);
 
 /// If a message is not delivered again within this time, its sender is assumed to have stopped retrying.
 const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// If at least this many distinct messages repeat on one link, they all count as retries. Heartbeats for a handful of
-/// shards stay below this number.
+/// If a sender keeps resending at least this many distinct messages over one link, they all count as retries. The
+/// threshold is high enough to tolerate a node that sends a separate heartbeat for each of a few shards.
 const MIN_RETRY_BACKLOG: usize = 16;
 
-/// The table of deliveries is pruned only when it has more entries than this.
+/// The map `RetryCheck::by_message` must have more entries than this before its old entries are removed.
 const PRUNE_THRESHOLD: usize = 1024;
 
-/// The placeholder link under which the requests of all clients are counted.
+/// A placeholder link that stands for all requests from clients.
 const FROM_CLIENTS: Link = [usize::MAX; 2];
 
-/// A link, and the hash of a body without its `msg_id`.
+/// Identifies a message by its link and the hash of its body. The hash omits the `msg_id`, which may change with each
+/// retry.
 type MessageKey = (Link, u64);
 
 /// The deliveries of one message.
@@ -48,8 +53,9 @@ struct Deliveries {
     count: u32,
     first_at: Duration,
     last_at: Duration,
-    /// The message body. It is `None` until the second delivery.
+    /// The message body. It is stored only from the second delivery on, because most messages are never repeated.
     body: Option<Body>,
+    /// Whether the message has a `msg_id`, which suggests that the sender expects a reply.
     has_id: bool,
     is_answered: bool,
 }
@@ -57,11 +63,12 @@ struct Deliveries {
 #[derive(Default)]
 pub(super) struct RetryCheck {
     by_message: foldhash::HashMap<MessageKey, Deliveries>,
-    /// The repeated requests that may still get a reply, by link and `msg_id`.
+    /// The resent messages that have not been answered yet. The key is the link and the `msg_id` that a reply would
+    /// refer to.
     awaiting_reply: foldhash::HashMap<(Link, u64), MessageKey>,
     size_after_pruning: usize,
-    /// The nodes that include a `msg_id` even in their replies. For such a node, a `msg_id` does not imply that the
-    /// node expects a reply.
+    /// The nodes that put a `msg_id` even in their replies to clients. Such a node probably numbers all its messages,
+    /// so a `msg_id` does not show that it expects a reply.
     nodes_with_ids_in_replies: BTreeSet<usize>,
 }
 
@@ -115,6 +122,7 @@ impl RetryCheck {
         count
     }
 
+    /// Records that a request was answered. `link` and `id` are the link and the `msg_id` of the request.
     pub fn record_reply(&mut self, link: Link, id: u64) {
         if let Some(key) = self.awaiting_reply.remove(&(link, id))
             && let Some(deliveries) = self.by_message.get_mut(&key)
@@ -141,7 +149,7 @@ impl RetryCheck {
             .filter_map(|(_, request)| Some((request.json()?, request.count)))
             .collect();
         for ((link, _), deliveries) in messages {
-            // Ignore retries to a paused node. They are delivered, but the node cannot reply.
+            // Ignore retries if the receiver was paused. The network delivers them, but the receiver cannot reply.
             let was_paused = run.faults.iter().any(|fault| {
                 fault.name == "pause"
                     && fault.hits(&nodes[link[1]])
@@ -187,14 +195,17 @@ impl Deliveries {
         serde_json::from_str(self.body.as_deref()?).ok()
     }
 
-    /// Returns whether forwarding of identical client requests explains at least half of the deliveries. `requests`
-    /// holds each client request with the number of times that it was sent.
+    /// Returns whether this message is probably a forwarded client request. A client request *matches* the message if
+    /// the message contains all of the request's data. The message counts as forwarded if there is at least one
+    /// matching request for every two deliveries.
+    ///
+    /// `requests` pairs the body of each client request with the number of times that clients sent it.
     fn is_forwarded_request(&self, requests: &[(Json, u32)]) -> bool {
         let message = self.json().unwrap_or_default();
         let content = payload(&message, &["msg_id"]);
         let is_forwarded = |request: &Json| {
             let mut data = payload(request, &["type", "msg_id"]);
-            // A request without data, such as a read of a set, can only be recognized by its type.
+            // Some requests have no data, for example a request to read a set. Match such a request by its type.
             if data.is_empty() {
                 data.push(&request["type"]);
             }

@@ -1,8 +1,10 @@
-//! Detects values that reached a node although no message could have carried them, for example through a shared file.
+//! Detects side channels between nodes, such as a shared file. A value has *leaked* through a side channel if it
+//! reached a node although no message could have carried it there.
 //!
-//! The check uses only the [causal past](CausalPast) of a reply: the client requests from which a chain of messages
-//! leads to that reply. It never uses the content of messages, so it works for any encoding. The drawback is that nodes
-//! can share state undetected if they also exchange messages often enough.
+//! The check relies only on the [causal past](CausalPast) of each reply. A client request is in that causal past if a
+//! chain of messages leads from the request to the reply. The check never looks at the content of messages, so it works
+//! for any encoding. The drawback is that it misses a side channel between nodes that also exchange messages often
+//! enough.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -23,7 +25,7 @@ enum DataModel {
     Transactions,
 }
 
-/// Compares each operation's result with the writes in its client's causal past.
+/// Checks that every value in a reply was written by a request in the reply's causal past.
 #[derive(Default)]
 pub(super) struct SideChannelCheck {
     /// `None` if the check is disabled for this run.
@@ -32,15 +34,15 @@ pub(super) struct SideChannelCheck {
     writers: foldhash::HashMap<Value, foldhash::HashMap<Value, Vec<Request>>>,
     /// The requests that added to a counter.
     additions: Vec<Request>,
-    /// The nodes whose final counter read has been checked. Each node is identified by its entry in the vector clock
-    /// (see `Request::entry_index`), which several nodes share in a large cluster. Only the first read per entry is checked,
-    /// because each check scans all additions.
+    /// The vector clock entries for which a final counter read has been checked. Each node has an entry (see
+    /// `Request::entry_index`), but in a large cluster several nodes share the same entry. Only the first read per
+    /// entry is checked, because each check scans all additions.
     checked_entries: BTreeSet<usize>,
     count: u64,
     first: Option<Leak>,
 }
 
-/// A read that depends on a write outside of its causal past.
+/// A read that observed a write from outside the read's causal past.
 struct Leak {
     node: usize,
     /// The index of the read's completion in the history.
@@ -67,7 +69,7 @@ impl SideChannelCheck {
         }
     }
 
-    /// Records the writes of an operation that a client sends to `node`.
+    /// Records the writes in `invocation`, which a client sends to `node`.
     pub fn record_invocation(&mut self, node: usize, invocation: &Operation) {
         let request = Request {
             node,
@@ -96,14 +98,15 @@ impl SideChannelCheck {
     }
 
     fn add_writer(&mut self, key: &Value, value: &Value, request: Request) {
-        // Ignore the value 0. Many languages return 0 for a missing entry, so a read of 0 does not suggest a side
-        // channel.
+        // Ignore the value 0. In many languages, looking up a missing key returns 0, so a read of 0 is not evidence of
+        // a side channel.
         if value.as_int() == Some(0) {
             return;
         }
         let writers_by_value = self.writers.entry(key.clone()).or_default();
         let writers = writers_by_value.entry(value.clone()).or_default();
-        // Keep only the first write on each node. A causal past that includes a later write also includes the first.
+        // Keep only the first write per vector clock entry (usually one entry per node). If a causal past includes a
+        // later write with that entry, it also includes the first write.
         if writers
             .iter()
             .all(|writer| writer.entry_index() != request.entry_index())
@@ -112,8 +115,8 @@ impl SideChannelCheck {
         }
     }
 
-    /// Checks the result of an operation on `node`. `past` is the causal past of the client after it received the
-    /// reply.
+    /// Checks the result of an operation on `node`. `past` is the client's causal past, which by now includes the
+    /// causal past of the reply.
     pub fn record_completion(
         &mut self,
         node: usize,
@@ -155,8 +158,9 @@ impl SideChannelCheck {
         }
     }
 
-    /// Finds the first of `values` that was written only outside `past`. Returns a description of the value, and one of
-    /// the requests that wrote it. Values that nobody wrote are skipped, because they indicate a different bug.
+    /// Returns the first leaked value among `values`. A value has leaked if all requests that wrote it are outside
+    /// `past`. The result is a description of the value, and one of those requests. A value that nobody wrote is
+    /// skipped, because it indicates a different bug.
     fn find_leaked_value<'a>(
         &self,
         key: &Value,
@@ -175,9 +179,9 @@ impl SideChannelCheck {
         Some((description, writers[0]))
     }
 
-    /// Checks whether a final counter read returned a correct sum that the additions in `past` cannot explain. If so,
-    /// returns a description of the sum, together with an addition outside `past`. Incorrect sums are left to the
-    /// workload's checker.
+    /// Checks a final counter read for a leak. The sum has leaked if it is correct, but the additions in `past` cannot
+    /// explain it. In that case, returns a description of the sum and one addition outside `past`. The workload's
+    /// checker reports incorrect sums.
     fn find_leaked_sum(
         &mut self,
         node: usize,
@@ -206,8 +210,8 @@ impl SideChannelCheck {
             let is_acknowledged = outcome == Some(Kind::Ok);
             add_delta(&mut correct_sums, delta, is_acknowledged);
             if past.includes(addition) {
-                // An addition on another node is optional in the sum. A chain of messages leads from it to the reader,
-                // but those messages need not have carried the addition.
+                // The sum may or may not include an addition on another node. A chain of messages leads from that
+                // addition to the reader, but the messages may have carried other data.
                 add_delta(
                     &mut explainable_sums,
                     delta,
@@ -223,6 +227,7 @@ impl SideChannelCheck {
         Some((format!("the correct sum {sum}"), write))
     }
 
+    /// Returns a warning that describes the first leak, or `None` if nothing leaked.
     pub fn finding(&self, history: &History, nodes: &[String]) -> Option<Finding> {
         let leak = self.first.as_ref()?;
         let (read, write) = (history.get(leak.read)?, history.get(leak.write.operation)?);
@@ -246,7 +251,8 @@ impl SideChannelCheck {
     }
 }
 
-/// Adds a delta to a range of possible sums. If `is_certain` is false, the range also keeps the sums without the delta.
+/// Adds `delta` to a range of possible sums. If `is_certain` is false, the addition may not have happened, so the new
+/// range covers the sums both with and without `delta`.
 fn add_delta(sums: &mut RangeInclusive<i128>, delta: i128, is_certain: bool) {
     let (low, high) = if is_certain {
         (delta, delta)
@@ -263,7 +269,7 @@ fn as_pair(value: &Value) -> Option<(&Value, &Value)> {
     }
 }
 
-/// Returns each key of a poll with its records, which are pairs of an offset and a message.
+/// Returns each polled key with its records. A record is an `[offset message]` pair.
 fn polled_records(poll: &Operation) -> impl Iterator<Item = (&Value, &[Value])> {
     let micro_ops = poll.value.as_seq().unwrap_or_default().iter();
     micro_ops

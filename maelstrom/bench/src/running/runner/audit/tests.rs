@@ -1,4 +1,8 @@
-//! Tests each warning with one small run that triggers the warning and a similar run that does not.
+//! Tests the audit, which warns about bugs that Maelstrom's checkers miss. A typical test has one small run that
+//! triggers a warning, and a similar run that does not.
+//!
+//! Histories are written with one entry per line: the process, the entry type, the operation and its value.
+//! Even-numbered processes use `n0`, and odd-numbered processes use `n1`.
 
 use eddy_judge::notation::history;
 
@@ -24,8 +28,9 @@ fn warning_texts(findings: Vec<Finding>) -> Vec<String> {
         .collect()
 }
 
-/// Returns the warnings about events that never happened (`Audit::omissions`) in a two-node run that ends at `end`. The
-/// history is parsed from `text`, and its entries are spaced `step` apart.
+/// Returns the audit's warnings about omissions in a two-node run. An *omission* is something that should have happened
+/// but never did, such as a reply. The run's history is parsed from `text`, its entries are `spacing` apart, and the
+/// run ends at `end`.
 fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<String> {
     let entries = history(text);
     let history = History::new(entries.iter().cloned().map(|mut entry| {
@@ -40,6 +45,8 @@ fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<St
     )))
 }
 
+/// Returns the warnings about a series of node states. Each pair holds a node's index and the state that the node
+/// reported, as JSON. The reports are one second apart.
 fn state_warnings(states: &[(usize, &str)]) -> Vec<String> {
     let mut audit = Audit::new(&settings(2));
     for (second, (node, state)) in (0..).zip(states) {
@@ -61,6 +68,8 @@ fn two_leaders_are_reported_only_in_same_term() {
     );
 }
 
+/// In a state, `committed` is the number of committed entries. `log` may show only the tail of the log, and `before` is
+/// then the number of entries that precede the tail.
 #[test]
 fn replaced_entry_is_reported_only_if_committed() {
     let first = (
@@ -108,6 +117,8 @@ fn offset_warnings(commits: &[i64], listed: &str) -> Vec<String> {
     ))
 }
 
+/// Returns the audit of a Kafka run. A client commits the offsets in `commits` for key `k`, one per second. At 9 s, the
+/// client asks for the committed offsets, and the node replies with the JSON object `listed`.
 fn commit_and_list(commits: &[i64], listed: &str) -> Audit {
     let mut audit = Audit::new(&settings(1));
     let mut call = |id: u64, request: String, reply: String| {
@@ -143,6 +154,7 @@ fn stale_offset_during_fault_is_allowed_with_multiple_nodes() {
         entry.time += secs(2);
         entry
     }));
+    // The node acknowledges the commit of offset 3, but later lists no offset.
     let audit = commit_and_list(&[3], "{}");
     let count = |history, nodes| audit.violations("kafka", history, &settings(nodes)).len();
     let fault_free = History::default();
@@ -169,8 +181,8 @@ fn listed_offset_must_be_highest_or_latest_commit() {
     assert_eq!(offset_warnings(&[5, 3], r#"{"k":5}"#), [""; 0]);
 }
 
-/// Delivers a message from n0 to n1 every second for 10 s, and returns the warnings of a run that ends after `end`
-/// seconds.
+/// Returns the warnings about a run in which `n0` sends a message to `n1` every second for 10 s. `body` builds each
+/// message from its number, and `is_answered` says whether `n1` replies. The run lasts `run_secs` seconds.
 fn repetition_warnings(body: impl Fn(u64) -> String, is_answered: bool, end: u64) -> Vec<String> {
     let mut audit = Audit::new(&settings(2));
     for id in 0..10 {
@@ -196,6 +208,7 @@ fn endless_retry_is_reported_but_heartbeat_is_not() {
         ]
     );
     assert_eq!(repetition_warnings(request, true, 10), [""; 0]);
+    // The retries stopped long before this run ended, so they are not endless.
     assert_eq!(repetition_warnings(request, false, 20), [""; 0]);
     assert_eq!(
         repetition_warnings(|_| r#"{"type":"heartbeat"}"#.to_owned(), false, 10),
@@ -203,6 +216,8 @@ fn endless_retry_is_reported_but_heartbeat_is_not() {
     );
 }
 
+/// Without a `msg_id`, a repeated message could be a heartbeat. But 20 different messages that all keep repeating must
+/// be a backlog of retries.
 #[test]
 fn retry_backlog_is_reported_without_msg_ids() {
     let mut audit = Audit::new(&settings(2));
@@ -221,6 +236,7 @@ fn retry_backlog_is_reported_without_msg_ids() {
     );
 }
 
+/// Each node has sent a request to the other node, and neither has replied.
 #[test]
 fn request_cycle_is_deadlock_only_if_clients_time_out() {
     let mut audit = Audit::new(&settings(2));
@@ -264,6 +280,8 @@ fn writes_must_become_readable_on_all_nodes() {
     assert_eq!([warnings_for(0, "7"), warnings_for(1, "7")], ["", ""]);
 }
 
+/// `n0` acknowledges a write, and `fault_free_entries` history entries follow, 200 ms apart. Then a partition keeps
+/// `n1` from hearing the nodes in `blocked`. The reads on `n1` never see the write.
 #[test]
 fn replicated_write_must_be_readable_during_partition() {
     let is_reported = |fault_free_entries: usize, blocked: &str| {
@@ -276,11 +294,16 @@ fn replicated_write_must_be_readable_during_partition() {
         let warnings = omissions(&Audit::new(&settings(2)), &text, ms(200), secs(20));
         warnings.concat().contains("a write from another node")
     };
+    // The partition starts before the write can be replicated.
     assert!(!is_reported(0, "\"n0\""));
+    // The nodes have more than 2 s to replicate the write before the partition starts.
     assert!(is_reported(12, "\"n0\""));
+    // The partition blocks no link.
     assert!(is_reported(0, ""));
 }
 
+/// A partition that dropped no message has not tested anything. The audit warns about this only if the nodes send
+/// messages to each other.
 #[test]
 fn untested_partition_is_reported_only_with_peer_traffic() {
     let partition = "nemesis info start-partition :one\nnemesis info start-partition [:isolated {\"n1\" #{\"n0\"}}]";
@@ -305,6 +328,8 @@ fn node_sending_new_requests_is_not_deadlocked() {
     assert_eq!(omissions(&audit, timeouts, secs(2), secs(10)), [""; 0]);
 }
 
+/// `n0` repeatedly sends `n1` a message about key 70. If a client keeps requesting key 70, these messages are forwarded
+/// requests. If the client requests another key, they count as retries.
 #[test]
 fn forwarded_client_requests_are_not_retries() {
     let warning_count = |requested_key: u64| {
@@ -343,6 +368,8 @@ fn unwritten_set_element_is_reported() {
     assert_eq!([warnings_for("[1]"), warnings_for("[1.0]")], [[""; 0]; 2]);
 }
 
+/// A transaction on `n0` writes 8 and then reads the same key. It may read 7 instead only if another transaction's
+/// write of 7 could have been applied in between. A write from another node can arrive at any time.
 #[test]
 fn missed_own_write_is_allowed_only_with_concurrent_write() {
     let is_reported = |other: &str, read: &str| {

@@ -1,9 +1,9 @@
-//! Extracts the micro-operations (reads and writes) from a transaction in the history.
+//! Extracts the micro-operations (reads and writes) of a transaction.
 
 use crate::edn::Value;
 use crate::history::Operation;
 
-/// One read or write of a transaction.
+/// One read or write within a transaction.
 pub struct MicroOp<'a> {
     pub is_read: bool,
     pub key: &'a Value,
@@ -22,7 +22,8 @@ pub fn micro_ops(transaction: &Operation) -> impl Iterator<Item = MicroOp<'_>> +
     })
 }
 
-/// Returns the result of a read as a slice: the elements of a list, or the single value of a register.
+/// Converts the result of a read to a slice. The slice holds the elements of a list, or the single value of a register.
+/// It is empty if the result is `nil`.
 pub(super) fn read_values(value: &Value) -> &[Value] {
     match value {
         Value::Nil => &[],

@@ -1,5 +1,6 @@
-//! Detects transactional writes that never become readable. Weak consistency models allow a read to return nothing, so
-//! the checker accepts even a node that stores or replicates nothing.
+//! Detects transactional writes that never become readable. The workload's checker cannot detect such writes, because
+//! weak consistency models allow every read to return nothing. That checker accepts even a node that never stores or
+//! replicates a write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -11,15 +12,16 @@ use crate::edn::Value;
 use crate::history::{Kind, Process};
 use crate::trace::FaultInterval;
 
-/// The minimum number of stale reads needed to report that a node never returns written values. With fewer stale reads,
-/// concurrent writes may be the explanation.
+/// A node that never returns written values is reported only after this many of its reads have missed a write. A
+/// smaller number of misses could be due to concurrent writes.
 const MIN_MISSED_READS: u64 = 10;
 
-/// The fault-free time after which a write should be readable on other nodes. It is twice the gossip interval of
+/// A write should be readable on other nodes after this much fault-free time. The value is twice the gossip interval of
 /// typical solutions.
 const REPLICATION_TIME: Duration = Duration::from_secs(2);
 
-/// Once this much fault-free time has passed since a write, even one empty read of its key is reported.
+/// Once this much fault-free time has passed since a write, its key must have a value on every node. From then on, even
+/// a single empty read is reported.
 const CONVERGENCE_TIME: Duration = Duration::from_secs(10);
 
 /// An acknowledged write.
@@ -27,6 +29,7 @@ const CONVERGENCE_TIME: Duration = Duration::from_secs(10);
 struct Write<'a> {
     node: &'a str,
     value: &'a Value,
+    /// The time of the acknowledgement.
     at: Duration,
 }
 
@@ -56,13 +59,15 @@ impl MissedReads {
 /// A summary of the reads on one node.
 #[derive(Default)]
 struct ReadSummary {
+    /// Whether any read returned a value that another transaction had written.
     saw_any_write: bool,
+    /// Whether any read returned a value that had been written on another node.
     saw_remote_write: bool,
-    /// Reads of keys that had been written on this node. They are all misses if `saw_any_write` is false, and are
-    /// ignored otherwise.
+    /// Reads of keys that had been written on this node. Every such read is recorded as a possible miss. The field is
+    /// used only if `saw_any_write` stays false, in which case all of these reads really missed a write.
     local_misses: MissedReads,
-    /// Reads of keys that had been written on another node at least `REPLICATION_TIME` earlier. They are all misses if
-    /// `saw_remote_write` is false, and are ignored otherwise.
+    /// Reads of keys that had been written on another node at least `REPLICATION_TIME` earlier. These are possible
+    /// misses too. The field is used only if `saw_remote_write` stays false.
     remote_misses: MissedReads,
     /// Reads that returned nothing at least `CONVERGENCE_TIME` after a write to the key.
     overdue_misses: MissedReads,
@@ -105,8 +110,8 @@ pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
 fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary> {
     let mut readers: BTreeMap<&str, ReadSummary> = BTreeMap::new();
     let fault_free = &fault_free_intervals(run);
-    // `origins` maps the key and value of each requested write to its node. `first_writes` holds each node's first
-    // acknowledged write to each key.
+    // `origins` maps each write, identified by key and value, to the node that the client sent it to. For each key,
+    // `first_writes` holds the first write that each node acknowledged.
     let mut origins: BTreeMap<(&Value, &Value), &str> = BTreeMap::new();
     let mut first_writes: BTreeMap<&Value, Vec<Write<'_>>> = BTreeMap::new();
     for transaction in run.history.clients().filter(|op| op.f == "txn") {
@@ -118,6 +123,7 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary>
         };
         let writes = micro_ops(transaction).filter(|micro_op| !micro_op.is_read);
         let Some(invocation) = run.history.invocation(transaction) else {
+            // This entry is itself an invocation.
             origins.extend(writes.map(|micro_op| ((micro_op.key, micro_op.value), node)));
             continue;
         };
@@ -173,8 +179,8 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary>
     readers
 }
 
-/// Returns the intervals in which no fault prevents replication, in chronological order. Partitions that cut no link
-/// are ignored.
+/// Returns the intervals in which no fault prevents replication, in chronological order. A partition counts as a fault
+/// only if it cuts at least one link.
 fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
     let mut blocking_faults: Vec<&FaultInterval> = run
         .faults
@@ -195,9 +201,9 @@ fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
     intervals
 }
 
-/// Returns whether a write had enough time to propagate before a read. That requires a fault-free interval between the
-/// write and the read that is longer than `age` plus two round trips. Returns `false` if a kill may have erased the
-/// write.
+/// Returns whether a write had enough time to propagate before a read. The required time is `age` plus two round trips,
+/// and no fault may be active during that time. Returns `false` if a node was killed in between, because the kill may
+/// have erased the write.
 fn had_time_to_propagate(
     run: &CompletedRun<'_>,
     fault_free: &[Range<Duration>],
@@ -214,7 +220,8 @@ fn had_time_to_propagate(
             .iter()
             .any(|fault| fault.name == "kill" && fault.overlaps(written_at, read_at))
     };
-    // An `age` of zero means a read on the writing node. That needs no replication, so only a kill can hide the write.
+    // `age` is zero if the read is on the node that executed the write. Such a read needs no replication, so faults
+    // other than kills do not matter.
     is_long_enough(written_at, read_at)
         && (age.is_zero()
             || fault_free

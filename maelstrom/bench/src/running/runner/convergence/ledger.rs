@@ -1,5 +1,5 @@
-//! Tracks the writes made during the run and during the convergence check, which tests afterwards whether the cluster
-//! has recovered. Also builds the queries that read those writes back.
+//! Tracks writes for the *convergence check*, and builds the queries that read them back. The check starts after a run
+//! and tests whether the cluster has recovered. It reads back the run's writes, and also makes writes of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,32 +13,34 @@ use crate::generator::Access;
 use crate::history::{History, Kind, Operation};
 use crate::runner::audit::txn::micro_ops;
 
-/// The first key and value for the check's own writes, if the keys and values that the run used are unknown.
+/// For some workloads, the ledger does not know which keys and values the run used. The check then numbers its own keys
+/// and values from here.
 const FALLBACK_FIRST_KEY: u64 = 1_000_000;
 
-/// The number of registers per read request. It is small enough to avoid a timeout even if the node calls a service
-/// once per key.
+/// The number of registers per read request. It is small enough that the request does not time out even if the node
+/// makes a separate service call for each register.
 const REGISTERS_PER_REQUEST: usize = 20;
 
-/// The maximum number of registers that are compared. The tests of the Fly.io challenges write about 2,000 registers.
+/// The maximum number of registers to compare across nodes. For scale, a Fly.io challenge writes about 2,000 registers.
 const MAX_REGISTERS: usize = 4_000;
 
-/// The number of lists per read request. It equals the maximum length of the workload's transactions.
+/// The number of lists per read request. A read request is then no longer than the workload's own transactions.
 const LISTS_PER_REQUEST: usize = 4;
 
-/// The maximum number of lists to read, taken from the most recent keys. The workload uses ten lists at a time.
+/// The check reads at most this many lists, and picks the newest ones. The workload uses ten lists at a time.
 const MAX_LISTS: usize = 12;
 
-/// The maximum number of `lin-kv` keys to read, taken from the most recent keys. The adversary, a fault that sends its
-/// own requests, uses two keys.
+/// The check reads at most this many `lin-kv` keys, and picks the newest ones. The *adversary*, a nemesis that also
+/// acts as a client, uses two keys.
 const MAX_KEYS: usize = 2;
 
 /// The writes that have been made so far.
 pub(super) struct Ledger {
     data_kind: DataKind,
-    /// Every write that may have taken effect, by key. Set elements are stored under key 0.
+    /// Every write that may have taken effect, by key. A set has no keys, so its elements are all stored under key 0.
     writes: BTreeMap<i64, Vec<Write>>,
-    /// The possible values of a counter, as closed ranges. Empty if there are too many to list.
+    /// For a counter workload, the values that the counter may have, as inclusive ranges. The list is empty if there
+    /// are too many ranges to track.
     possible_sums: Vec<(i128, i128)>,
     has_negative_deltas: bool,
     next_key: u64,
@@ -46,7 +48,7 @@ pub(super) struct Ledger {
 }
 
 impl Ledger {
-    /// Collects the writes of a run. `node_of` returns the node that an operation was sent to.
+    /// Creates a ledger with the writes in a run's history. `node_of` returns the node to which an operation was sent.
     pub fn new(
         data_kind: DataKind,
         history: &History,
@@ -76,7 +78,7 @@ impl Ledger {
         ledger
     }
 
-    /// Records the outcome of an operation on a node.
+    /// Records the writes of an operation that was sent to `node`.
     pub fn record_operation(&mut self, node: usize, operation: &Operation) {
         let is_acknowledged = operation.kind == Kind::Ok;
         if self.data_kind == DataKind::Counter {
@@ -99,7 +101,9 @@ impl Ledger {
             return;
         };
         self.has_negative_deltas |= delta < 0;
-        // The check only adds positive deltas, so an addition with an unknown outcome raises only the upper bounds.
+        // This loop handles only the check's own additions, because `possible_sums` is empty while `new` reads the
+        // history. The check's deltas are positive. An addition with an unknown outcome therefore raises only the upper
+        // bounds.
         for (low, high) in &mut self.possible_sums {
             *high += i128::from(delta);
             if operation.kind == Kind::Ok {
@@ -135,7 +139,8 @@ impl Ledger {
         }
     }
 
-    /// Discards all recorded writes. Call this if the cluster was allowed to lose them.
+    /// Discards all recorded writes. Call this if the workload does not require the writes to survive, for example
+    /// after a node was killed.
     pub fn clear_writes(&mut self) {
         self.writes.clear();
     }
@@ -145,21 +150,21 @@ impl Ledger {
         self.next_key
     }
 
-    /// Reserves a key that nobody has written yet.
+    /// Reserves a key that has never been written.
     pub fn new_key(&mut self) -> u64 {
         self.next_key += 1;
         self.next_key - 1
     }
 
-    /// Creates a write of a previously unused value. Values are kept small, because a node may store its set as a
-    /// bitmap.
+    /// Creates a write of a fresh value to `key`. The value is as small as possible, because a node may store a set as
+    /// a bitmap, in which a large element would take a lot of memory.
     pub fn new_write(&mut self, key: u64) -> Access {
         self.next_value += 1;
         Access::Write(key, self.next_value - 1)
     }
 
-    /// Returns queries that read back the acknowledged writes to keys from `first_key` upward. Sets and counters are
-    /// always read in full.
+    /// Returns queries that read back the acknowledged writes. The queries skip keys below `first_key`. Sets and
+    /// counters have no keys, so they are always read in full.
     pub fn queries(&self, first_key: u64) -> Vec<Box<dyn Query>> {
         let keys: Vec<(i64, &[Write])> = self
             .writes
@@ -185,8 +190,8 @@ impl Ledger {
             DataKind::Keys => recent_keys(MAX_KEYS)
                 .iter()
                 .map(|(key, writes)| {
-                    // Check only the last acknowledged write, because the earlier values have been overwritten. A
-                    // compare-and-set may have replaced this value too, so the query only requires the key to exist.
+                    // Use only the last acknowledged write, because it overwrote the earlier values. A compare-and-set
+                    // may have replaced even the last value, so the query requires only that the key exists.
                     let last_index = writes.iter().rposition(|write| write.is_acknowledged);
                     let last_index =
                         last_index.expect("only keys with an acknowledged write are read");

@@ -1,16 +1,22 @@
 //! The convergence check. After a run, it determines whether the cluster recovered, is slow, is stuck, or lost a value.
 //!
 //! A history can show that nothing bad happened, but not that the cluster still works. The check therefore heals all
-//! faults and then waits for three conditions in order. It keeps waiting for each condition as long as the cluster
-//! makes progress:
+//! faults, and then waits for the following three conditions in order. Each wait continues as long as the cluster makes
+//! progress.
 //!
-//! 1. Every node returns the acknowledged writes. This comes first, because a new write often triggers a repair.
+//! 1. Every node can read all acknowledged writes. This comes first, because a new write often makes nodes catch up,
+//!    which would hide that they were stuck.
 //! 2. The cluster accepts new writes.
-//! 3. Every node returns the new writes too.
+//! 3. Every node can read the new writes too.
 //!
-//! The check repeats these steps after each [`Outage`] in the run's plan. An outage is an extra fault that the check
-//! itself injects. The check starts only after the run's outcome is complete. The check's requests do not appear in any
+//! The check then injects extra faults of its own, one for each [`Outage`] in the run's plan. It repeats the three
+//! steps after each outage.
+//!
+//! The check starts only after the run has ended and its history is final. The check's requests do not appear in any
 //! history, metric or log, and the check can only add warnings.
+//!
+//! Many workloads end a run with *final reads*, which read the whole state from every node. Before those reads, the
+//! runner heals all faults and gives the cluster `RECOVERY_PERIOD` to recover. That pause is the *final wait*.
 
 mod ledger;
 mod outage;
@@ -46,36 +52,41 @@ pub use outage::Outage;
 pub use recovery::{Failover, Recovery, RecoveryStatus};
 pub(super) use traffic::TrafficCounts;
 
-/// How long the cluster may go without progress in virtual time. This allows for a dozen election timeouts of 5 s.
+/// In a simulated run, the cluster is considered stuck after this long without progress. The value leaves room for a
+/// dozen elections, even with an election timeout of 5 s.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long the cluster may go without progress in real time. This is shorter because a person is waiting.
+/// In a real-time run, the cluster is considered stuck after this long without progress. The value is lower than
+/// `STALL_TIMEOUT`, because a person is waiting for the result.
 const REAL_TIME_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The time allowed for new set elements to propagate before the first read. Reading large sets is the main cost of the
-/// check, and most solutions propagate a value within this time.
+/// How long the check waits between adding elements to a set and first reading them back. Most solutions propagate an
+/// element within this time, so the delay avoids repeated reads. Reading large sets is the main cost of the check.
 const PROPAGATION_TIME: Duration = Duration::from_secs(1);
 
-/// A cluster counts as caught up if its nodes sent no messages for this many seconds before the final phase (the reads
-/// that end a run).
+/// Replication is assumed to be complete if the nodes sent no messages during this many seconds before the final reads.
 const IDLE_SECONDS: u64 = 8;
 
 /// The state of the check.
 struct ConvergenceCheck<'h, 'a> {
     run: &'h mut Run<'a>,
     history: &'h History,
+    /// The kind of data that the workload stores, such as a set or a counter.
     data_kind: DataKind,
+    /// The acknowledged writes. The ledger creates *queries*, each of which reads back some of these writes.
     ledger: Ledger,
-    /// The nodes that had clients in the run.
+    /// The indexes of the nodes that had clients in the run.
     nodes: Vec<usize>,
     /// The time at which the run's last fault ended, or `None` if there were no faults.
     last_fault_end: Option<Duration>,
     /// The time without progress after which the cluster is considered stuck.
     stall_timeout: Duration,
-    /// Whether all nodes have accepted writes during the same period. If so, the program does not redirect clients to a
-    /// leader or an owner.
+    /// Whether there was a period in which every node accepted writes. If so, the nodes evidently do not redirect
+    /// clients to a leader or to a key's owner.
     all_nodes_accept_writes: bool,
+    /// Whether the run already has an `EndlessRetry` warning, which the check then does not repeat.
     had_endless_retries: bool,
+    /// Whether the check has lowered the network latency below the run's original setting.
     has_lowered_latency: bool,
     /// Whether a wait reached its time limit while the cluster was still making progress.
     is_unfinished: bool,
@@ -83,11 +94,11 @@ struct ConvergenceCheck<'h, 'a> {
     warnings: Warnings,
 }
 
-/// A recovery period that follows a fault.
+/// A period in which the cluster is expected to recover, usually from a fault that has just ended.
 struct RecoveryPhase {
-    /// The time from which recovery is measured.
+    /// The recovery time is measured from this instant.
     started_at: Duration,
-    /// A description of the start time, such as `after n1 was restarted`.
+    /// A phrase that describes `started_at` in warnings, such as `after n1 was restarted`.
     when: String,
 }
 
@@ -136,13 +147,12 @@ impl Run<'_> {
             .iter()
             .any(|warning| warning.kind == WarningKind::LateValues)
         {
-            // The writes that seemed unreadable during the run have now been read, so drop the `UnreadableWrites`
-            // warning.
+            // The writes that seemed unreadable during the run were only late, so drop the `UnreadableWrites` warning.
             let is_refuted = |warning: &Warning| warning.kind == WarningKind::UnreadableWrites;
             outcome.warnings.retain(|warning| !is_refuted(warning));
         }
         outcome.warnings.extend(warnings);
-        // After an interruption or a crash, it is unknown whether the cluster recovered.
+        // If the check ended early, for example after an interruption or a crash, store the reason instead of a result.
         outcome.recovery = result
             .map(|()| recovery)
             .map_err(|error| format!("{error:#}"));
@@ -160,12 +170,13 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let data_kind = DataKind::of(workload)
             .with_context(|| format!("the check does not know the workload {workload}"))?;
         let is_real_time = run.host.is_real_time();
-        // A register write that no read returned during the run may be late rather than lost, and the check can find
-        // out which.
+        // A register write that was never read during the run may be either late or lost. In a simulated run, the check
+        // can find out which.
         let may_find_late_writes = data_kind == DataKind::Registers && !is_real_time;
         let allows_check = |kind: WarningKind| match kind {
             WarningKind::UnreadableWrites => may_find_late_writes,
-            // Nodes that use a side channel can still get stuck, so check them too.
+            // This warning means that the nodes communicate outside the network, for example through a file. That is a
+            // bug, but the nodes may also be stuck, so the check still runs.
             WarningKind::SideChannel => true,
             _ => !kind.proves_bug(),
         };
@@ -198,11 +209,13 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
             .milestone("Checking that the cluster recovers...");
         run.observer = Box::leak(Box::new(NoopObserver));
         run.heal_faults()?;
+        // Call this only for its side effect, which resets the per-node message counts.
         run.traffic_counts.take_busiest_node();
 
         let settings = &run.plan.settings;
         let mut ledger = Ledger::new(data_kind, history, |op| node_of(settings, op));
-        // No challenge requires transactional writes to survive a kill.
+        // No challenge requires the writes of transactions (to lists or registers) to survive when a node is killed, so
+        // do not expect to read them back.
         if outcome.kills > 0 && matches!(data_kind, DataKind::Lists | DataKind::Registers) {
             ledger.clear_writes();
         }
@@ -246,8 +259,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         self.inject_outages().await
     }
 
-    /// Returns the recovery time that the history shows: how long nodes kept failing requests after the last fault,
-    /// before their first success.
+    /// Estimates the recovery time from the history. A node's downtime lasts from the end of the last fault until the
+    /// last request that failed before the node's first success.
     fn recovery_time_in_history(&self) -> Duration {
         let Some(healed_at) = self.last_fault_end else {
             return Duration::ZERO;
@@ -265,8 +278,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
                 downtimes.entry(node).or_default();
             }
         }
-        // If nodes may redirect clients, use the shortest time, because followers keep refusing requests as long as
-        // another node is the leader.
+        // If nodes may redirect clients, use the shortest downtime. A healthy follower refuses requests as long as
+        // another node is the leader, so its downtime says nothing about recovery.
         let downtimes = downtimes.into_values();
         let downtime = if self.data_kind.allows_redirects() && !self.all_nodes_accept_writes {
             downtimes.min()
@@ -276,6 +289,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         downtime.unwrap_or_default()
     }
 
+    /// Waits for the cluster to recover from the run itself, before the check injects any outage.
     async fn await_recovery_from_run(&mut self, outcome: &Outcome) -> Result<()> {
         let when = match self.last_fault_end {
             Some(_) => "after the faults ended",
@@ -297,6 +311,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
                     RedundantCheck("the final reads lack values, which the verdict shows");
                 let may_wait = !self.run.host.is_real_time() || self.run.plan.awaits_late_values;
                 ensure!(may_wait, redundant_check);
+                // If the final reads were merely stale, the values were not late. In that case, still wait for the
+                // values, but add a warning only if they never appear.
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&phase, queries).await;
                 }
@@ -330,7 +346,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         }
     }
 
-    /// Returns whether any query lacks a value in some node's reply, or has no reply at all.
+    /// Returns whether some query is still unsatisfied: either a node's reply lacks a value, or no node has replied.
     fn lacks_values(&self, queries: &[Box<dyn Query>]) -> bool {
         queries.iter().any(|query| {
             let deficits = self.nodes.iter().filter_map(|node| query.deficit(*node));
@@ -338,10 +354,12 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         })
     }
 
-    /// Returns whether the final reads missed values because they were stale, and not because replication was slow.
-    /// That is assumed if the cluster was idle before the reads, so that replication had finished, and then sent
-    /// messages to serve the reads, for example to `seq-kv`, which may return stale values. A later correct read then
-    /// does not show that the values arrived late.
+    /// Returns whether stale reads, rather than slow replication, explain why the final reads missed values. In that
+    /// case, a later correct read does not show that the values arrived late.
+    ///
+    /// The reads are assumed to be stale if two conditions hold. First, the cluster was idle before the reads, so
+    /// replication had finished. Second, the nodes sent messages to serve the reads. For example, they may have read
+    /// from Maelstrom's `seq-kv` service, which can return stale values.
     fn has_stale_reads(&self, outcome: &Outcome) -> bool {
         let Some(started_at) = self.run.final_wait_start else {
             return false;
@@ -402,15 +420,16 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         .await
     }
 
-    /// Waits until every node returns the values that `queries` expect, accepts a new write, and returns the new
-    /// writes.
+    /// Waits for the three conditions in the module documentation. `queries` specifies the acknowledged writes for the
+    /// first condition.
     async fn await_recovery(
         &mut self,
         phase: &RecoveryPhase,
         queries: Vec<Box<dyn Query>>,
     ) -> Result<()> {
-        // A success in the first round of requests measures the recovery time only if that round began right when the
-        // fault ended. If it began later, the cluster may have recovered long before.
+        // A wait sends rounds of requests until a round succeeds. If the very first round succeeds, the cluster may
+        // have recovered long before. Such a success shows the recovery time only if the round began as soon as the
+        // fault ended.
         let is_informative = |wait_outcome: &WaitOutcome| match wait_outcome {
             WaitOutcome::Succeeded(timing) => {
                 !timing.is_first_round || timing.at <= phase.started_at
@@ -512,7 +531,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
             && !self.has_lowered_latency
     }
 
-    /// Adds a warning, and updates the recovery status if the warning implies a worse status.
+    /// Records `count` occurrences of a warning. If the warning implies a worse recovery status, also updates the
+    /// status.
     fn report(&mut self, kind: WarningKind, count: u64, text: &str) {
         self.warnings.add_many(kind, None, count, text);
         if let Some(status) = kind

@@ -1,9 +1,9 @@
-//! Injects outages. An outage is a fault that is applied to an idle cluster after the cluster has recovered from the
-//! run.
+//! Injects outages. An *outage* is a fault that strikes after the main part of a run, when the cluster has recovered
+//! from all earlier faults and is idle.
 //!
-//! The faults during a run are short and always heal, and concurrent client requests trigger repairs. In contrast, an
-//! outage lasts until the majority serves requests. After the outage ends, nothing is written until every node has
-//! caught up.
+//! Outages are a harder test than the earlier faults. Those faults are short and always heal, and the ongoing client
+//! requests prompt the nodes to repair any damage. An outage instead lasts until the unaffected majority of the nodes
+//! serves requests. After the outage ends, clients write nothing until every node has caught up.
 
 use std::time::Duration;
 
@@ -21,56 +21,60 @@ use crate::runner::audit::CompletedRun;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::text::list;
 
-/// The time allowed for the majority to resume serving requests. Election timeouts of 2 to 4 s are common, and a split
-/// vote costs another timeout.
+/// How long the majority may take to resume serving requests. Election timeouts of 2 to 4 s are common, and a split
+/// vote adds a second election timeout.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The latency between nodes during [`Outage::Lag`].
 const LAG: Duration = Duration::from_millis(600);
 
-/// The number of writes during [`Outage::Lag`], and the time between them. The runner's retry detection needs 16
-/// different messages on a link to distinguish endless retries from heartbeats.
+/// The number of writes during [`Outage::Lag`], and the time between them. The writes must cause at least 16 different
+/// messages on a link. With fewer, the check for endless retries cannot tell retries from heartbeats.
 const LAG_WRITE_COUNT: usize = 20;
 const LAG_WRITE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The time for which nodes may keep retrying after the last write of [`Outage::Lag`].
+/// How long nodes may keep retrying after the last write of [`Outage::Lag`].
 const LAG_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// In swarm testing (many short runs, each configured by its seed), only one in this many seeds has outages, because
-/// outages make a run up to twice as long.
+/// One in this many seeds of a swarm test has outages. A *swarm test* consists of many short runs, each configured by
+/// its seed. The other seeds have no outages, because outages make a run up to twice as long.
 const SEEDS_PER_OUTAGE: u64 = 4;
 
-/// The partition durations to sample from. A duration is listed several times to make it more likely. A 30 s partition
+/// The partition durations to sample from. The 2 s duration is listed twice to make it more likely. A 30 s partition
 /// outlasts most retry limits.
 const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
 
-/// A fault that is applied to an idle cluster after the run.
+/// A fault that is injected into an idle cluster after the main part of a run.
 ///
-/// Except for `Lag`, an outage affects a minority of the nodes. The seed determines that minority, which often includes
-/// the node that sends the most messages. A two-node cluster has no minority, so one node is affected and the other is
-/// not required to serve requests.
+/// Every outage except `Lag` affects a minority of the nodes. The seed determines that minority, which often includes
+/// the node that sends the most messages. In a two-node cluster, the outage affects one node. The other node is not a
+/// majority, so it is not required to serve requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Outage {
-    /// A minority is partitioned away until the majority serves requests, and for at least the given duration.
+    /// A minority is partitioned from the majority. The partition lasts until the majority serves requests and the
+    /// given duration has elapsed.
     Partition(Duration),
     /// A one-way partition in which the minority receives nothing from the majority.
     Deaf(Duration),
     /// A one-way partition in which the majority receives nothing from the minority.
     Mute(Duration),
-    /// Every round trip between nodes takes more than a second, while clients write and for 10 s afterwards.
+    /// Every round trip between nodes takes more than a second. Clients write during this outage, and the lag ends 10 s
+    /// after the last write.
     Lag,
     /// The largest possible minority is killed and immediately restarted. The restarted nodes must recover every value
-    /// without any new write.
+    /// on their own, because no new write prompts a repair.
     Restart,
     /// A minority is killed permanently. No other outage can follow.
     Crash,
 }
 
 impl Outage {
-    /// Samples the outages for one seed of a swarm test. Most seeds have no outages. The flags indicate whether the
-    /// nodes are expected to survive partitions and kills. Either flag enables [`Outage::Crash`]: the crashed nodes
-    /// never return, so to the other nodes a crash looks like a partition.
+    /// Samples the outages for one seed of a swarm test. Most seeds have no outages.
+    ///
+    /// `survives_partitions` and `survives_kills` say which faults the nodes are expected to survive. Either flag
+    /// enables [`Outage::Crash`]. Crashed nodes never return, so the remaining nodes cannot tell a crash from a
+    /// partition.
     pub fn sample(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Vec<Outage> {
         if seed.0 % SEEDS_PER_OUTAGE != SEEDS_PER_OUTAGE - 1 {
             return Vec::new();
@@ -127,7 +131,8 @@ impl Outage {
 }
 
 impl ConvergenceCheck<'_, '_> {
-    /// Injects the plan's outages in order. Stops early if the cluster fails to recover from an outage.
+    /// Injects the outages that are planned for this run, in order. Stops early if the cluster fails to recover from an
+    /// outage.
     pub(super) async fn inject_outages(&mut self) -> Result<()> {
         let mut rng = self.run.plan.seed.stream("victims");
         for outage in self.run.plan.outages.clone() {
@@ -152,8 +157,9 @@ impl ConvergenceCheck<'_, '_> {
         Ok(())
     }
 
-    /// Chooses the nodes that an outage affects. Their indices are consecutive, because programs usually choose
-    /// replicas and fallbacks in node order.
+    /// Chooses the nodes that an outage affects. The nodes have consecutive indices, because programs usually pick the
+    /// next nodes in order as replicas and fallbacks. The outage is then likely to hit a node together with its
+    /// backups.
     fn choose_minority(&mut self, outage: Outage, rng: &mut ChaCha8Rng) -> Vec<usize> {
         let node_count = self.nodes.len();
         let max_size = ((node_count - 1) / 2).max(1);
@@ -199,19 +205,22 @@ impl ConvergenceCheck<'_, '_> {
             outage.blocked_links(minority, &majority),
         );
         self.await_failover(outage, minority).await?;
-        // Write on both sides of the partition, so that each side that accepts writes has a value that the other lacks.
+        // Write on both sides of the partition. If a side accepts the write, it then has a value that the other side
+        // lacks.
         let mut wait = self.begin_wait(self.stall_timeout);
         self.write_on(&self.nodes.clone(), &mut wait).await?;
         self.run.idle_until(started_at + length).await?;
         drop(cut);
         let now = self.run.now();
-        // Allow extra time, because exponential backoff can delay the next retry by the duration of the fault.
+        // Allow extra time for recovery. With exponential backoff, a node's next retry can be delayed for as long as
+        // the partition lasted.
         self.stall_timeout = self.stall_timeout.max(STALL_TIMEOUT + (now - started_at));
         let when = format!(
             "after a partition in which {} for {} s",
             outage.describe(&self.names_of(minority)),
             (now - started_at).as_secs()
         );
+        // The ledger records the writes so far. Its queries read back the acknowledged writes, starting at `first_key`.
         self.await_recovery(
             &RecoveryPhase::new(now, when),
             self.ledger.queries(first_key),
@@ -219,7 +228,8 @@ impl ConvergenceCheck<'_, '_> {
         .await
     }
 
-    /// Measures how long the majority takes to accept writes, and adds a warning if the majority never accepts any.
+    /// Waits until the majority accepts writes, and records how long that took. Adds a warning if the majority never
+    /// accepts a write.
     async fn await_failover(&mut self, outage: Outage, minority: &[usize]) -> Result<()> {
         let (started_at, majority) = (self.run.now(), self.other_nodes(minority));
         if majority.len() <= minority.len() {
@@ -300,8 +310,8 @@ impl ConvergenceCheck<'_, '_> {
             Outage::Restart.describe(&self.names_of(minority))
         );
         let phase = RecoveryPhase::new(self.run.now(), when);
-        // Commit the offsets right after the restarted nodes have replied to `init`. Unlike a `send`, a commit does not
-        // trigger log repair.
+        // Commit the offsets right after the restarted nodes have replied to `init`. A `send` at this point would
+        // prompt the nodes to repair their logs, but a commit does not.
         let mut queries = self.commit_offsets(offsets).await?;
         queries.extend(self.ledger.queries(0));
         self.await_recovery(&phase, queries).await

@@ -1,4 +1,7 @@
-//! Waits until every node returns the acknowledged writes.
+//! Waits until reads on every node reflect all acknowledged writes.
+//!
+//! A *query* reads data from each node. A node's *deficit* measures how much of the acknowledged data is missing from
+//! the node's replies. A node has answered a query *completely* once its deficit is zero.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,9 +15,9 @@ use super::{ConvergenceCheck, RedundantCheck};
 /// A query, and each node's progress toward answering it completely.
 struct QueryState {
     query: Box<dyn Query>,
-    /// The lowest deficit seen so far for each node. The deficit measures how much is missing from a node's replies.
+    /// The lowest deficit seen so far for each node.
     lowest_deficit: BTreeMap<usize, u64>,
-    /// The result of the last request to each node, if that request failed.
+    /// For each node whose last request failed, the result of that request.
     failed_requests: BTreeMap<usize, RequestResult>,
 }
 
@@ -23,9 +26,10 @@ impl QueryState {
         self.query.deficit(node) == Some(0)
     }
 
-    /// Returns the nodes that still have to be queried because their answer is incomplete. With `allows_redirects`, a
-    /// node may refuse the query because another node, such as the leader, is responsible. Such a node is skipped once
-    /// another node has answered completely.
+    /// Returns the nodes that still have to be queried because they have not answered completely.
+    ///
+    /// If `allows_redirects` is true, a node may *redirect*: it refuses the query because another node, such as the
+    /// leader, is responsible. A redirecting node is omitted from the result once another node has answered completely.
     fn pending_nodes(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
         let is_served = nodes.iter().any(|node| self.query.deficit(*node).is_some());
         let is_redirecting = |node: usize| {
@@ -40,14 +44,15 @@ impl QueryState {
         nodes
             .iter()
             .copied()
-            // Keep querying a node that refused until some node has answered completely, because the refusing node may
-            // have become the leader.
+            // Until some node has answered completely, keep querying the redirecting nodes too. One of them may have
+            // become the leader since it refused.
             .filter(|node| !(is_complete && is_redirecting(*node)))
             .filter(|node| !self.is_complete_on(*node))
             .collect()
     }
 
-    /// Records a completed request, and returns whether the node made progress.
+    /// Records the result of a request. Returns whether the node made progress, which means that its deficit reached a
+    /// new minimum.
     fn observe(&mut self, result: RequestResult) -> Result<bool> {
         let node = result.node;
         let reply = result.reply.as_ref();
@@ -76,7 +81,7 @@ impl QueryState {
 }
 
 impl ConvergenceCheck<'_, '_> {
-    /// Repeats the queries until every node has answered them completely. Sends no writes.
+    /// Repeats the queries until every node has answered them completely. This method sends no writes.
     pub(super) async fn await_values(
         &mut self,
         queries: Vec<Box<dyn Query>>,
@@ -145,12 +150,13 @@ impl ConvergenceCheck<'_, '_> {
         Ok(duration.unwrap_or_default())
     }
 
-    /// Explains why the remaining queries never completed. Unresponsive nodes take precedence over missing values,
-    /// because an unresponsive node may hold the values that the other nodes lack.
+    /// Explains why some queries were never answered completely. If there are both failed requests and missing values,
+    /// reports the failed requests, because an unresponsive node may hold the values that the other nodes lack.
     fn diagnose_failure(&self, mut states: Vec<QueryState>) -> Result<Failure> {
         let mut discrepancies: Vec<Discrepancy> = Vec::new();
         for state in &mut states {
             let pending = self.pending_nodes(state);
+            // A lagging node replies to the query, but lacks some of the data.
             let lagging_node = pending.iter().find(|node| {
                 !state.failed_requests.contains_key(node) && state.query.deficit(**node).is_some()
             });
@@ -172,6 +178,7 @@ impl ConvergenceCheck<'_, '_> {
             .map(|discrepancy| discrepancy.count)
             .sum();
         let first = discrepancies.into_iter().next();
+        // If no query can name the missing data, leave the explanation to the workload's checker.
         let first = first.ok_or(RedundantCheck("the nodes agree on a wrong value"))?;
         Ok(Failure::MissingData(Discrepancy { count, ..first }))
     }

@@ -1,4 +1,5 @@
-//! The result of the convergence check, which tests after a run whether the cluster has recovered from its faults.
+//! The result of the convergence check. This check follows a run, and tests whether the cluster has recovered from the
+//! faults.
 
 use std::time::Duration;
 
@@ -7,14 +8,14 @@ use super::Outage;
 /// Whether a cluster recovered from its faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecoveryStatus {
-    /// Every node served requests and returned all acknowledged values within 10 s, the time that Maelstrom allows for
-    /// recovery.
+    /// Within 10 s, every node was serving requests and returning all acknowledged values. Maelstrom allows the same
+    /// time for recovery.
     Recovered,
     /// The cluster took longer to recover, or was still making progress when Eddy stopped waiting.
     Slow,
-    /// Requests kept failing, or replicas kept differing, without any progress.
+    /// The cluster made no progress: requests kept failing, or replicas kept differing.
     Stuck,
-    /// The nodes answered, but an acknowledged value was missing from all of them.
+    /// The nodes answered, but an acknowledged value was missing on every node.
     Lost,
 }
 
@@ -30,22 +31,22 @@ impl RecoveryStatus {
     }
 }
 
-/// Describes how a cluster recovered from the faults during the run, and from each [`Outage`] (an extra fault that is
-/// injected after the run).
+/// Describes how a cluster recovered from faults. This covers the faults during the run, and each [`Outage`] (an extra
+/// fault that Eddy injects after the run).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Recovery {
     /// The worst status after any fault.
     pub status: RecoveryStatus,
-    /// The longest time from the end of a fault until the cluster fully recovered. Faults after which the cluster got
-    /// stuck are not included.
+    /// The longest time from the end of a fault until the cluster fully recovered. A fault is not included if the
+    /// cluster stayed stuck after it.
     ///
-    /// Because Eddy polls, the time can be too high by 100 ms or 25%, whichever is more, plus one request timeout. For
-    /// faults during the run, the time includes only the downtime that a client noticed.
+    /// Eddy polls the cluster, so this time can be too high. The error is at most one request timeout plus the larger
+    /// of 100 ms and 25%. For faults during the run, the time includes only the downtime that a client noticed.
     pub time: Duration,
     /// An explanation of the status, or `None` if the status is [`RecoveryStatus::Recovered`].
     pub evidence: Option<String>,
-    /// The failover result of each outage that left a majority intact.
+    /// One entry for each outage that affected only a minority of the nodes.
     pub failovers: Vec<Failover>,
 }
 
@@ -53,7 +54,7 @@ pub struct Recovery {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Failover {
-    /// The fault.
+    /// The fault that affected the minority.
     pub outage: Outage,
     /// The names of the affected nodes.
     pub minority: Vec<String>,

@@ -1,6 +1,8 @@
-//! Detects nodes that serve some requests, but refuse or ignore most requests although there are no faults. In some
-//! workloads, a correct node may redirect a client: it refuses a request because another node, such as the leader, is
-//! responsible.
+//! Detects nodes that refuse or ignore most, but not all, of their requests while no fault is active.
+//!
+//! In some workloads, a correct node may *redirect* a client. That is, the node refuses a request because another node,
+//! such as the leader, is responsible for it. A node's *success rate* is the number of requests that it served, divided
+//! by the number that it received.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,27 +17,31 @@ use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::runner::phases::RECOVERY_PERIOD;
 
-/// The minimum number of requests to a node that is needed to compute a failure rate. In Fly.io challenge 3b, a node
-/// gets about ten requests of each kind after the first `RECOVERY_PERIOD` of a run, which is not counted.
+/// The minimum sample size: a node's failure rate counts only if the node received at least this many requests. For
+/// comparison, a node gets about ten requests of each kind in Fly.io challenge 3b, not counting the first
+/// `RECOVERY_PERIOD` of the run.
 const MIN_REQUESTS: u64 = 8;
 
-/// If nodes may redirect clients, the history must contain at least this many requests per node to prove excessive
-/// refusals. With this many requests, the per-node success rates of a correct sharded cluster add up to three standard
-/// deviations more than 0.5, the threshold for a warning.
+/// If nodes may redirect clients, each node must have received at least this many requests before refusals are
+/// reported. A warning is issued if the per-node success rates add up to less than 0.5. In a correct sharded cluster,
+/// the expected sum is 1. With this many requests, 0.5 is three standard deviations below that sum.
 const MIN_REQUESTS_WITH_REDIRECTS: u64 = 32;
 
-/// The minimum time span that a history must cover to prove excessive refusals. The short randomized runs of a swarm
-/// test stay below it, so a node that sheds load under their request rate and latency is not reported.
+/// Refusals are reported only if the examined part of the history is at least this long. This limit excludes the short
+/// runs of a swarm test (a search over many randomized runs). A correct node may shed load under the request rates and
+/// latencies of those runs.
 const MIN_WINDOW: Duration = Duration::from_secs(8);
 
-/// The number of requests of each kind that are sent to each node of the idle cluster to confirm a high refusal rate.
+/// To confirm a high refusal rate, the check sends requests to the idle cluster. Each node gets this many requests of
+/// each kind.
 const IDLE_SAMPLE_COUNT: usize = 16;
 
-/// If every node accepts this many writes with no refusal in between, the program does not redirect clients. Leadership
-/// would not move among all nodes that often without causing a refusal.
+/// If every node accepts this many writes during a period without refusals, the check concludes that the nodes never
+/// redirect clients. The other explanation would be that every node was the leader in turn, but so many leader changes
+/// would have caused a refusal.
 const MIN_ACCEPTED_WRITES: usize = 3;
 
-/// The errors that are the regular result of an executed operation, as opposed to a refusal.
+/// The errors that a node returns after it has executed an operation. They are normal results, not refusals.
 const RESULT_ERRORS: [&str; 5] = [
     "key-does-not-exist",
     "key-already-exists",
@@ -75,7 +81,8 @@ impl Tally {
         request_counts.total += 1;
     }
 
-    /// Returns a description of the failures if their rate is too high.
+    /// Returns a description of the failures if their rate is too high. `data_kind` is the kind of data that the
+    /// workload stores, such as a set or a counter.
     fn describe_excess_failures(&self, data_kind: DataKind, names: &[String]) -> Option<String> {
         if !data_kind.allows_redirects() {
             let is_mostly_failing = |request_counts: &RequestCounts| {
@@ -91,9 +98,9 @@ impl Tally {
                 names[*node], request_counts.failed, request_counts.total
             ));
         }
-        // Clients do not follow redirects. With one leader, or one owner per key, the per-node success rates therefore
-        // add up to 1. The overall success rate would be misleading, because `lin-kv` can send most requests to one
-        // node.
+        // Clients do not follow redirects. In a correct cluster with one leader, or with one owner per key, exactly one
+        // node can serve each request. The per-node success rates therefore add up to 1. The overall success rate would
+        // be misleading, because the `lin-kv` workload can send most requests to one node.
         let success_rate_sum: f64 = (0..names.len())
             .map(|node| self.counts_for(|index| index == node).success_rate())
             .sum();
@@ -114,7 +121,8 @@ impl Tally {
 }
 
 impl<'h> ConvergenceCheck<'h, '_> {
-    /// Returns the node, the invocation and the completion of each request in the main phase.
+    /// Returns the node, the invocation and the completion of each request in the main phase of the run. Skips the
+    /// operations in `NEVER_OK`, such as `crash`, which by design never succeed.
     pub(super) fn requests(&self) -> impl Iterator<Item = (usize, &'h Operation, &'h Operation)> {
         let end = self.run.final_wait_start.unwrap_or(Duration::MAX);
         self.history
@@ -126,7 +134,8 @@ impl<'h> ConvergenceCheck<'h, '_> {
             })
     }
 
-    /// Returns whether the history contains a period in which every node accepted writes and no request was refused.
+    /// Returns whether the history contains a period in which every node accepted `MIN_ACCEPTED_WRITES` writes and no
+    /// request was refused.
     pub(super) fn have_all_nodes_accepted_writes(&self) -> bool {
         let mut accepted_writes = vec![0; self.nodes.len()];
         self.requests().any(|(node, invocation, completion)| {
@@ -153,9 +162,9 @@ impl<'h> ConvergenceCheck<'h, '_> {
         tally
     }
 
-    /// Returns a description if too many requests were refused in a run without faults. The first `RECOVERY_PERIOD` of
-    /// the run is excluded, because an election may be in progress. Timeouts are excluded if any reply was late,
-    /// because the nodes may just be slow.
+    /// Returns a description of the refusals if a run without faults had too many. Ignores the first `RECOVERY_PERIOD`
+    /// of the run, because an election may be in progress. If any reply arrived after its timeout (`has_late_replies`),
+    /// the nodes may just be slow, so requests that timed out are ignored too.
     pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
         let is_long_enough = self.run.plan.settings.time_limit >= RECOVERY_PERIOD + MIN_WINDOW;
         if self.last_fault_end.is_some() || !is_long_enough {
@@ -196,8 +205,8 @@ impl<'h> ConvergenceCheck<'h, '_> {
             let mut wait = self
                 .begin_wait(self.stall_timeout)
                 .with_timeout(RECOVERY_PERIOD);
-            // If nodes may redirect, write the same key on every node, so that one of the writes reaches the key's
-            // owner.
+            // `write_on` writes the same key on every node of a group. If nodes may redirect, put all nodes in one
+            // group, so that one of the writes reaches the key's owner.
             let group_size = if self.data_kind.allows_redirects() {
                 nodes.len()
             } else {

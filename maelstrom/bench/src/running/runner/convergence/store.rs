@@ -1,9 +1,10 @@
-//! Classifies workloads by the kind of data that they store, which determines how nodes may serve requests.
+//! Classifies workloads by the kind of data that they store. The *convergence check* tests whether the cluster recovers
+//! after a run. The kind of data tells the check what behavior to expect from the nodes.
 
 /// The kind of data that clients write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DataKind {
-    /// A set. The string names the field of a read reply that holds the elements.
+    /// A set. The string is the name of the field in which a `read` reply lists the elements.
     Set(&'static str),
     Counter,
     /// The logs of the `kafka` workload.
@@ -16,14 +17,14 @@ pub(super) enum DataKind {
     Registers,
     /// Unique IDs, which cannot be read back.
     Ids,
-    /// The state of the `orders` or `leader-election` workload. The workload's final phase already reads this state, so
-    /// the check after the run only tests whether nodes accept requests.
+    /// The state of the `orders` or `leader-election` workload. These workloads read their own state at the end of the
+    /// run, so the convergence check only tests whether nodes accept requests.
     AvailabilityOnly,
 }
 
 impl DataKind {
-    /// Returns the kind of data that a workload stores, or `None` if the convergence check (the test for recovery after
-    /// a run) does not support the workload.
+    /// Returns the kind of data that a workload stores, or `None` if the convergence check does not support the
+    /// workload.
     pub fn of(workload: &str) -> Option<DataKind> {
         Some(match workload {
             "broadcast" => DataKind::Set("messages"),
@@ -39,8 +40,8 @@ impl DataKind {
         })
     }
 
-    /// Returns whether a node may refuse a request because another node is responsible for it, such as the leader or
-    /// the owner of a shard.
+    /// Returns whether a node may refuse a request on the grounds that another node (such as the leader or a shard's
+    /// owner) should handle it.
     pub fn allows_redirects(self) -> bool {
         !matches!(self, DataKind::Set(_) | DataKind::Counter | DataKind::Ids)
     }
@@ -50,7 +51,8 @@ impl DataKind {
         matches!(self, DataKind::Keys | DataKind::Lists | DataKind::Registers)
     }
 
-    /// Returns whether the workload's final phase reads all data, so that the verdict already reflects missing values.
+    /// Returns whether the workload itself reads all data at the end of the run. If it does, the run's verdict already
+    /// reflects any missing values.
     pub fn has_final_reads(self) -> bool {
         matches!(self, DataKind::Set(_) | DataKind::Counter | DataKind::Logs)
     }

@@ -1,5 +1,6 @@
-//! Detects traffic that keeps growing long after the last request, as in a retry storm. Growth is measured over three
-//! consecutive time windows: first over short windows, and then, to confirm it, over long ones.
+//! Detects message traffic that keeps growing long after the last client request, as in a retry storm. The check
+//! compares three consecutive time windows. It first uses short windows. If those show growth, it confirms the growth
+//! with long windows.
 
 use std::time::Duration;
 
@@ -8,25 +9,28 @@ use anyhow::Result;
 use super::ConvergenceCheck;
 use crate::runner::WarningKind;
 
-/// The window length, in seconds, for the first test for growth. Three such windows fit into the idle period before the
-/// final phase (the reads that end a run).
+/// The window length for detecting growth, in seconds. Three such windows fit into the idle period before the *final
+/// phase*, in which clients send the last reads of a run.
 const SHORT_WINDOW_SECS: u64 = 3;
 
-/// The window length, in seconds, for confirming growth. It is long enough to average out gossip that is sent every few
+/// The window length for confirming growth, in seconds. It is long enough to average out gossip that is sent every few
 /// seconds.
 const LONG_WINDOW_SECS: u64 = 10;
 
-/// The factor by which the traffic in each window must exceed the traffic in the previous window. After 30 s of linear
-/// growth, traffic still grows by 10% per short window.
+/// Traffic counts as growing if each window has at least this many times the messages of the previous window. The
+/// factor is low enough to detect linear growth: traffic that has grown linearly for 30 s still gains 10% per short
+/// window.
 const MIN_GROWTH_FACTOR: f64 = 1.05;
 
-/// The minimum number of messages per second that is reported. At lower rates, randomized elections alone can change
-/// the traffic by more than `MIN_GROWTH_FACTOR`.
+/// Growth is reported only if the traffic reaches this many messages per second. At lower rates, the random timing of
+/// elections can change the traffic by more than `MIN_GROWTH_FACTOR`.
 const MIN_REPORTED_RATE: u64 = 50;
 
 /// Counts the messages that nodes send to other nodes and to services.
 pub(in super::super) struct TrafficCounts {
+    /// The number of messages sent in each second of the run.
     by_second: Vec<u64>,
+    /// The number of messages that each node has sent since the last call to `take_busiest_node`.
     by_node: Vec<u64>,
 }
 
@@ -47,7 +51,7 @@ impl TrafficCounts {
         self.by_node[node] += 1;
     }
 
-    /// Returns the number of messages sent in the interval that starts at `first_second` and is `seconds` long.
+    /// Returns the number of messages sent in the window that starts at `first_second` and lasts for `window_secs`.
     pub(super) fn count(&self, first_second: u64, seconds: u64) -> u64 {
         let counts = self.by_second.iter().skip(first_second as usize);
         counts.take(seconds as usize).sum()
@@ -62,8 +66,9 @@ impl TrafficCounts {
         busiest.unwrap_or_default()
     }
 
-    /// Compares three consecutive windows. If traffic grew from each window to the next, returns the messages per
-    /// second in the first and the last window.
+    /// Compares three consecutive windows, starting at `first_second`. If the traffic grew from each window to the
+    /// next, returns the rates of the first and the last window, in messages per second. Returns `None` otherwise, or
+    /// if the last rate is below `MIN_REPORTED_RATE`.
     fn growth(&self, first_second: u64, window_secs: u64) -> Option<[u64; 2]> {
         let counts =
             [0, 1, 2].map(|window| self.count(first_second + window * window_secs, window_secs));
@@ -76,9 +81,11 @@ impl TrafficCounts {
 }
 
 impl ConvergenceCheck<'_, '_> {
-    /// Adds a warning if traffic keeps growing while the cluster is idle. A workload without a final phase has no idle
-    /// period to examine. Such a workload is checked only in runs with outages (extra faults after the run), which take
-    /// extra time anyway.
+    /// Adds a warning if traffic keeps growing while the cluster is idle.
+    ///
+    /// The check normally examines the idle period before the final phase. If the workload has no final phase, the
+    /// check must add an idle period, which makes the run longer. It does so only if the run is being extended anyway,
+    /// to test recovery from outages.
     pub(super) async fn check_traffic(&mut self) -> Result<()> {
         let first_second = match self.run.final_wait_start {
             Some(started_at) => started_at.as_secs() + 1,
@@ -108,7 +115,7 @@ impl ConvergenceCheck<'_, '_> {
         Ok(())
     }
 
-    /// Leaves the cluster idle for three windows, and returns the start of the first window in seconds.
+    /// Leaves the cluster idle for three windows. Returns the second of the run at which the first window started.
     async fn idle_for_windows(&mut self, window_secs: u64) -> Result<u64> {
         let first_second = self.run.now().as_secs() + 1;
         let end = Duration::from_secs(first_second + 3 * window_secs);

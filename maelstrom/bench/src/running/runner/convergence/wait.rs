@@ -1,6 +1,7 @@
-//! Sends the requests of the convergence check, which tests after a run whether the cluster has recovered. A wait
-//! repeats rounds of requests until some condition holds. It fails if the cluster makes no progress for the wait's
-//! `stall_timeout`.
+//! Sends the requests of the convergence check. This check follows a run, and tests whether the cluster has recovered.
+//!
+//! The check performs several *waits*. During each wait, it sends rounds of requests until some condition holds. The
+//! wait fails if the cluster makes no progress for a period called `stall_timeout`.
 
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -19,28 +20,30 @@ use crate::steering::Response;
 use crate::text::list;
 
 /// The minimum and maximum pause between two rounds of requests. Within these bounds, the pause is a quarter of the
-/// time since the last progress, so a one-minute wait takes about 30 rounds.
+/// time since the cluster last made progress. A minute without progress therefore takes about 30 rounds.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 
-/// The initial request timeout on a network with low latency. It is short because otherwise a single request dropped
-/// during an election would dominate the measured recovery time.
+/// The initial request timeout on a network with low latency. A request that is dropped during an election blocks its
+/// round until the timeout expires. With a long timeout, that one request would dominate the measured recovery time.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The maximum request timeout. The timeout doubles after each late reply, so that a slow node is not mistaken for an
-/// unresponsive one.
+/// The maximum request timeout. The timeout doubles whenever a reply is *late*, that is, arrives after its request has
+/// timed out. This keeps the check from mistaking a slow node for an unresponsive one.
 const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Limits the total duration of a wait to this multiple of `stall_timeout`, even if the cluster keeps making progress.
+/// A wait ends after this multiple of `stall_timeout`, even if the cluster is still making progress.
 const WAIT_LIMIT_FACTOR: u32 = 5;
 
-/// After this long without progress, or after half of `stall_timeout` if that is shorter, the check lowers the network
-/// latency to [`LOW_LATENCY`]. If a program's timeouts are too short for the original latency, the program is then
-/// reported as slow instead of stuck.
+/// The time without progress after which the check lowers the network latency to [`LOW_LATENCY`]. If half of
+/// `stall_timeout` is shorter, that time is used instead.
+///
+/// A program's timeouts may be too short for the original latency. Such a program makes progress at the lower latency,
+/// and is then reported as slow instead of stuck.
 const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
 
-/// The network latency after the check has lowered it. With zero latency, two nodes that keep replying to each other
-/// would prevent virtual time from advancing.
+/// The network latency after the check has lowered it. The latency is not zero, because two nodes that keep replying to
+/// each other would then prevent virtual time from advancing.
 const LOW_LATENCY: Duration = Duration::from_millis(5);
 
 /// The result of one request to a node.
@@ -48,7 +51,7 @@ pub(super) struct RequestResult {
     pub node: usize,
     /// The reply, which may be an error, or `None` after a timeout.
     pub reply: Option<Json>,
-    /// The time that it took to complete all requests in this request's batch.
+    /// The time until this request, and all requests that were sent concurrently with it, had completed.
     pub duration: Duration,
 }
 
@@ -60,8 +63,9 @@ impl RequestResult {
             .is_some_and(|reply| reply["type"] == "error")
     }
 
-    /// Returns whether the node may have refused this failed request because another node, such as the leader, is
-    /// responsible. That is possible for any reply other than a timeout error.
+    /// Returns whether the reply to this failed request may be a *redirect*. A redirect means that the node refused the
+    /// request because another node, such as the leader, should handle it. Any reply other than a timeout error may be
+    /// a redirect.
     pub fn may_be_redirect(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| {
             reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)
@@ -73,7 +77,7 @@ impl RequestResult {
 pub(super) enum WaitOutcome {
     /// The awaited condition was met.
     Succeeded(SuccessTiming),
-    /// The cluster was still making progress when the wait reached its limit.
+    /// The wait reached its total time limit while the cluster was still making progress.
     Unfinished,
     /// The cluster made no progress for the given duration.
     Failed(Duration, Failure),
@@ -91,15 +95,16 @@ pub(super) struct SuccessTiming {
 
 /// The reason why a wait failed.
 pub(super) enum Failure {
-    /// Some nodes failed every request of one kind. The fields are the kind (`read` or `write`) and each node's last
-    /// attempt.
+    /// On some nodes, every read or every write failed. The fields are the kind of request (`read` or `write`), and the
+    /// last attempt on each of those nodes.
     RequestsFailed(&'static str, Vec<RequestResult>),
     /// The nodes replied, but their replies lacked acknowledged writes.
     MissingData(Discrepancy),
 }
 
 impl Failure {
-    /// Describes a failure that persisted for `stall_time`. `when` is a phrase such as `after the faults ended`.
+    /// Describes a failure that persisted for `stall_time`. `when` is a phrase such as `after the faults ended`, and
+    /// `names` holds the names of all nodes.
     pub fn describe(self, stall_time: Duration, when: &str, names: &[String]) -> Discrepancy {
         let stall_time = stall_time.as_secs();
         match self {
@@ -148,6 +153,7 @@ pub(super) struct Wait {
     /// The time without progress after which the wait fails.
     stall_timeout: Duration,
     timeout: Duration,
+    /// The total number of late replies as of the previous round of requests.
     late_reply_count: u64,
 }
 
@@ -183,7 +189,7 @@ impl ConvergenceCheck<'_, '_> {
         }
     }
 
-    /// Returns the number of replies that arrived after their client had timed out, counted from the end of the run.
+    /// Returns the number of late replies since the convergence check began.
     fn late_reply_count(&self) -> u64 {
         let kinds = [WarningKind::LateReply, WarningKind::ReplyToGoneClient];
         kinds.map(|kind| self.run.warnings.count(kind)).iter().sum()

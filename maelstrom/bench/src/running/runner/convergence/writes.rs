@@ -1,5 +1,8 @@
-//! Waits until the cluster accepts new writes. In some workloads, a correct node may redirect a write: it refuses the
-//! write because another node, such as the leader, is responsible.
+//! The part of the convergence check that waits until the cluster accepts new writes. The convergence check tests
+//! whether a cluster recovers after a run.
+//!
+//! In some workloads, a correct node may refuse a write because another node, such as the leader, is responsible for
+//! it. This module calls such a refusal a *redirect*. A *round* consists of one write to each node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,16 +17,17 @@ use crate::history::{Kind, Operation, Process};
 use crate::runner::history_entry;
 use crate::workload::Step;
 
-/// The number of new Kafka keys for which each node commits an offset. With several keys, it is likely that the keys
-/// belong to different nodes.
+/// The number of offsets that each node commits in the Kafka workload. Each offset belongs to a new key. With several
+/// keys, it is likely that the keys have different owners.
 const COMMITS_PER_NODE: usize = 4;
 
-/// The number of committed offsets to list per request. It is small enough to avoid a timeout even if the node calls a
-/// service once per key.
+/// The number of keys in one request that lists committed offsets. The number is small, so that the request does not
+/// time out even if the node calls a service once per key.
 const OFFSETS_PER_REQUEST: usize = 20;
 
-/// The outcome of writing to the same new key on several nodes.
+/// The outcome of one round of writes.
 pub(super) struct WriteRound {
+    /// The nodes that accepted the write.
     pub served: Vec<usize>,
     pub failed: Vec<RequestResult>,
     /// The latency of the slowest write.
@@ -31,8 +35,7 @@ pub(super) struct WriteRound {
 }
 
 impl ConvergenceCheck<'_, '_> {
-    /// Keeps writing to `nodes` until each node has either accepted a write or redirected it to a node that accepts
-    /// writes.
+    /// Keeps writing to `nodes` until every node has either accepted or redirected a write.
     pub(super) async fn await_accepted_writes(
         &mut self,
         nodes: &[usize],
@@ -44,8 +47,8 @@ impl ConvergenceCheck<'_, '_> {
         let mut is_first_round = true;
         loop {
             let at = self.run.now();
-            // If redirects are allowed, also write to nodes that already accepted a write. A refusal counts as a
-            // redirect only if another node accepts a write in the same round.
+            // A refusal counts as a redirect only if another node accepts a write in the same round. So if redirects
+            // are allowed, each round also includes the nodes that have already accepted a write.
             let mut targets = nodes.to_vec();
             targets
                 .retain(|node| self.data_kind.allows_redirects() || !served_nodes.contains(node));
@@ -68,8 +71,9 @@ impl ConvergenceCheck<'_, '_> {
             if round.failed.is_empty() {
                 return Ok(WaitOutcome::Succeeded(timing));
             }
-            // Require two consecutive rounds with redirects. The writes are sequential, so if an election ends in the
-            // middle of a round, the refusals before it only look like redirects.
+            // Trust redirects only if they occur in two consecutive rounds. The writes of a round are sent one at a
+            // time, so an election may end in the middle of a round. Nodes that refused because there was no leader yet
+            // would then seem to have redirected.
             if !self.is_redirected(&round) {
                 first_redirect_timing = None;
             } else if let Some(first) = first_redirect_timing.replace(timing) {
@@ -90,9 +94,9 @@ impl ConvergenceCheck<'_, '_> {
         }
     }
 
-    /// Returns whether the failures in a round may be redirects to the node that accepted the write. That is plausible
-    /// if exactly one node accepted it. If several nodes did, it is plausible only if the program has never accepted
-    /// writes on all nodes at once.
+    /// Returns whether all failures in a round may be redirects. At least one node must have accepted the write. If
+    /// several nodes accepted it, `all_nodes_accept_writes` must also be false: a program that has ever accepted writes
+    /// on all nodes at once does not use redirects.
     fn is_redirected(&self, round: &WriteRound) -> bool {
         let is_plausible = match round.served.len() {
             0 => false,
@@ -104,8 +108,8 @@ impl ConvergenceCheck<'_, '_> {
             && round.failed.iter().all(RequestResult::may_be_redirect)
     }
 
-    /// Writes a new value to the same new key on each of `nodes`. If nodes may redirect, the writes may conflict, so
-    /// they are sent one at a time.
+    /// Performs one round: picks a new key, and asks each of `nodes` to write a new value to that key. In workloads
+    /// that allow redirects, concurrent writes can conflict, so the writes are sent one at a time.
     pub(super) async fn write_on(
         &mut self,
         nodes: &[usize],
@@ -151,6 +155,7 @@ impl ConvergenceCheck<'_, '_> {
                 value,
                 ..history_entry(Process::Nemesis, kind, invocation.f)
             };
+            // The ledger tracks all writes, so that they can be read back later.
             self.ledger.record_operation(result.node, &operation);
             if kind == Kind::Ok && workload.shows_progress(&operation) {
                 round.served.push(result.node);
@@ -161,7 +166,8 @@ impl ConvergenceCheck<'_, '_> {
         Ok(round)
     }
 
-    /// Appends messages to new Kafka keys through each node, and returns the last offset of each key.
+    /// Asks each node to append messages to several new Kafka keys. Returns one `AckedWrite` per key. Its `value` field
+    /// holds the offset of the key's last message.
     pub(super) async fn send_to_new_keys(&mut self) -> Result<Vec<AckedWrite>> {
         let mut wait = self.begin_wait(self.stall_timeout);
         let mut offsets = Vec::new();
@@ -173,7 +179,8 @@ impl ConvergenceCheck<'_, '_> {
                     |key: &u64| json!({ "type": "send", "key": key.to_string(), "msg": message });
                 nodes.iter().copied().zip(keys.iter().map(send)).collect()
             };
-            // Send twice to get an offset above 0, because a node may also list 0 for an unknown key.
+            // Send two messages, so that the last offset is above 0. A committed offset of 0 would prove nothing,
+            // because a node may also report 0 for a key that has no commit.
             self.send_requests(&mut wait, requests_for(1), false)
                 .await?;
             let results = self
@@ -190,8 +197,8 @@ impl ConvergenceCheck<'_, '_> {
         Ok(offsets)
     }
 
-    /// Commits each offset on the node that returned it. Returns queries that check whether the acknowledged commits
-    /// are visible.
+    /// Commits each offset at the node that acknowledged the send. Returns queries that check whether the successful
+    /// commits are visible.
     pub(super) async fn commit_offsets(
         &mut self,
         offsets: Vec<AckedWrite>,

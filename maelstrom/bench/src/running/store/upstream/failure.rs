@@ -6,26 +6,27 @@ use crate::check::Verdict;
 use crate::edn::Value;
 use crate::text::cut_off;
 
-/// The maximum number of characters quoted from an exception's message, which may contain a whole history.
+/// The maximum number of characters to quote from an exception's message. Such a message can contain an entire history.
 const MAX_MESSAGE_CHARS: usize = 300;
 
 /// The number of trailing output lines to show if Maelstrom's output contains no exception.
 const OUTPUT_TAIL_LINES: usize = 5;
 
-/// The checkers that only produce plots. A node cannot cause them to fail.
+/// The Jepsen checkers that only draw plots. If one of them fails, the nodes are not to blame.
 const PLOT_CHECKERS: [&str; 2] = ["perf", "timeline"];
 
-/// The reason why a Maelstrom run has no verdict. The first line of the text names the cause.
+/// The reason why a Maelstrom run has no verdict. Each variant holds a description whose first line names the cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MaelstromFailure {
     /// A node crashed, did not start, or did not answer a setup request.
     Node(String),
-    /// Maelstrom itself failed, or a program that it needs is not installed.
+    /// The test harness is at fault: Maelstrom itself failed, or a program that it needs is not installed.
     Harness(String),
 }
 
 impl MaelstromFailure {
-    /// Parses the exception that follows `Test crashed!` in `jepsen.log`. `node_log` returns a node's stderr.
+    /// Determines the cause from `trace`, the stack trace that follows `Test crashed!` in `jepsen.log`. Returns `None`
+    /// if `trace` is empty. The callback `node_log` takes a node's name and returns that node's stderr.
     pub(super) fn of_crash(
         trace: &str,
         node_log: impl FnOnce(&str) -> Option<String>,
@@ -35,9 +36,10 @@ impl MaelstromFailure {
             let log = node_log(crash.node);
             return Some(MaelstromFailure::Node(crash.describe(log.as_deref())));
         }
-        // Maelstrom throws `ExceptionInfo` when a node violates the protocol. An error that mentions a working
-        // directory is also about a node, because Maelstrom sets a working directory only for node processes. A message
-        // without a Java class name is attributed to a node too.
+        // Three kinds of exception are blamed on a node:
+        // * An `ExceptionInfo`, which Maelstrom throws when a node violates the protocol.
+        // * An exception that mentions a working directory. Maelstrom sets one only when it starts a node.
+        // * A bare message that does not start with a Java class name.
         let is_node_at_fault = exception.starts_with("clojure.lang.ExceptionInfo")
             || exception.contains("(in directory ")
             || strip_class_name(exception) == exception;
@@ -53,8 +55,9 @@ impl MaelstromFailure {
         ))
     }
 
-    /// If the verdict is unknown because a checker threw an exception, returns that failure. Returns `None` in all
-    /// other cases, and also if a node may have caused the exception.
+    /// Determines the cause from Maelstrom's results map. This handles verdicts that are unknown because a checker
+    /// threw an exception. Returns `None` if the verdict is known, if no checker threw an exception, or if a node may
+    /// have caused the exception.
     pub(super) fn of_results(results: &Value) -> Option<MaelstromFailure> {
         if Verdict::of_results(results) != Verdict::Unknown {
             return None;
@@ -83,16 +86,16 @@ impl MaelstromFailure {
         Some(MaelstromFailure::of_exception(exception))
     }
 
-    /// Determines the cause from Maelstrom's console output. Use this if Maelstrom exited before starting a test or
-    /// without finishing its log.
+    /// Determines the cause from Maelstrom's console output. Use this if Maelstrom exited before it started the test,
+    /// or before it finished writing `jepsen.log`.
     pub fn of_output(output: &str) -> MaelstromFailure {
         let is_exception = |line: &&str| {
             line.starts_with("Caused by: ")
                 || line.starts_with("Exception in thread ")
                 || line.starts_with("java.")
         };
-        // The last exception in a chain is the root cause, but the name of a missing program appears only in an earlier
-        // exception.
+        // Prefer an exception that names a missing program, because the root cause omits that name. Otherwise use the
+        // root cause, which is the last exception in the chain.
         let exceptions: Vec<&str> = output.lines().filter(is_exception).collect();
         let exception = exceptions
             .iter()
@@ -135,7 +138,7 @@ impl fmt::Display for MaelstromFailure {
 struct Crash<'a> {
     node: &'a str,
     status: &'a str,
-    /// The last 32 lines of the node's stderr, which may lack the beginning of a long stack trace.
+    /// The last 32 lines of the node's stderr. The beginning of a long stack trace may be cut off.
     stderr: &'a str,
     log_path: &'a str,
 }
@@ -156,6 +159,7 @@ impl<'a> Crash<'a> {
         })
     }
 
+    /// Describes the crash. `log` is the node's complete stderr, if it is available.
     fn describe(&self, log: Option<&str>) -> String {
         let mut text = format!(
             "Node {} crashed with exit status {}.",
@@ -177,13 +181,14 @@ impl<'a> Crash<'a> {
 #[cfg(unix)]
 use crate::host::crash_cause_from_log;
 
-/// A stub for WebAssembly, where runs are not stored.
+/// A stub for WebAssembly builds, which do not store runs and therefore have no logs to read.
 #[cfg(not(unix))]
 fn crash_cause_from_log(_: &str) -> Option<String> {
     None
 }
 
-/// Returns the exceptions that checkers threw in one section of a results map, each formatted as `class: message`.
+/// Returns the exceptions that checkers threw, each formatted as `class: message`. `section` is one checker's part of
+/// the results map, and may contain nested sections.
 pub fn exceptions(section: &Value) -> Vec<String> {
     let Some(error) = section.get("error") else {
         let parts = section.as_map().into_iter().flatten();
@@ -210,7 +215,7 @@ pub fn exceptions(section: &Value) -> Vec<String> {
         .collect()
 }
 
-/// Returns the name of the program that Java could not start.
+/// If the exception says that Java could not start a program, returns that program's name.
 fn missing_program(exception: &str) -> Option<&str> {
     let (_, rest) = exception.split_once("Cannot run program \"")?;
     Some(rest.split_once('"')?.0)
@@ -261,6 +266,7 @@ mod tests {
         .assert_eq(&text);
     }
 
+    /// Maelstrom quotes only the last 32 lines of stderr. Here, the panic message comes before those lines.
     #[test]
     fn early_error_is_read_from_node_log() {
         let log = format!(

@@ -1,4 +1,4 @@
-//! Broadcast: every value sent to one node must reach every node.
+//! The broadcast workload: every value sent to one node must reach every node.
 
 mod topology;
 
@@ -12,6 +12,8 @@ use crate::history::History;
 
 pub use topology::Topology;
 
+/// Maps the workload's operations to requests. A `broadcast` request carries its value in the field `message`, and the
+/// reply to a `read` lists the values in the field `messages`. This table also serves as the workload's client.
 const CALLS: CallTable = CallTable(&[
     Call::write("broadcast", "message"),
     Call::read("read", |reply| reply.take_list("messages")),
@@ -43,6 +45,7 @@ impl Workload for Broadcast {
     }
 
     fn sets(&self) -> &[&str] {
+        // The reply field `messages` is a set, so the order of its elements does not matter.
         &["messages"]
     }
 
@@ -61,10 +64,12 @@ impl Workload for Broadcast {
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
+        // Some nemeses send their own reads and writes, called probes. In this workload, a write is a `broadcast`.
         vec![set_probe(access, "broadcast")]
     }
 
     fn scale(&self) -> Scale {
+        // The size of each run when Eddy searches for bugs with many short, random runs.
         Scale {
             nodes_max: 12,
             ..Scale::SMALL
@@ -72,6 +77,7 @@ impl Workload for Broadcast {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
+        // A broadcast cluster behaves like a grow-only set whose add operation is named `broadcast`.
         set_phases(settings, "broadcast")
     }
 
@@ -90,6 +96,7 @@ impl Workload for Broadcast {
     }
 
     fn has_common_set_up(&self) -> bool {
+        // Every node gets the same `topology` request.
         true
     }
 

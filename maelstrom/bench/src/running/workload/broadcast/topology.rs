@@ -12,9 +12,9 @@ pub enum Topology {
     /// A two-dimensional grid that is as close to square as possible.
     #[default]
     Grid,
-    /// A tree laid out as a heap, with this many children per node.
+    /// A tree in which each node has up to this many children. The nodes fill the tree level by level.
     Tree(usize),
-    /// A complete graph.
+    /// A complete graph: every node is a neighbor of every other node.
     Total,
 }
 
@@ -22,12 +22,13 @@ impl Topology {
     /// The topology names that the command line accepts.
     pub const NAMES: [&str; 7] = ["line", "grid", "tree", "tree2", "tree3", "tree4", "total"];
 
-    /// Returns the neighbors of each node, in the same order as Maelstrom lists them.
+    /// Returns the neighbors of each node. The order of each node's neighbors is the same as in Maelstrom.
     pub fn neighbors(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
         let node_count = nodes.len();
         if self == Topology::Line && node_count < 2 {
             return BTreeMap::new();
         }
+        // The side length of the smallest square grid that holds all nodes.
         let side = (1..)
             .find(|side| side * side >= node_count)
             .expect("some square is large enough");

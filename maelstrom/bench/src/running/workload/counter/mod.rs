@@ -11,12 +11,14 @@ use crate::generator::{Access, Invocation};
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
-/// The g-counter workload: a grow-only counter with deltas in `0..=4`. As in Maelstrom, operations are sampled as for
-/// [`PnCounter`], and an addition with a negative delta is discarded. Two thirds of the remaining operations are reads.
+/// The g-counter workload: a grow-only counter with deltas in `0..=4`.
+///
+/// Like Maelstrom, this workload generates the same operations as [`PnCounter`], and discards those with a negative
+/// delta. Two thirds of the remaining operations are reads.
 #[derive(Clone, Copy, Debug)]
 pub struct GCounter;
 
-/// The pn-counter workload: deltas are in `-5..=4`, and half of the operations are reads.
+/// The pn-counter workload: a counter with deltas in `-5..=4`. Half of the operations are reads.
 #[derive(Clone, Copy, Debug)]
 pub struct PnCounter;
 
@@ -120,8 +122,9 @@ const CALLS: CallTable = CallTable(&[
     Call::read("read", |reply| reply.take_integer("value")),
 ]);
 
-/// Converts a read or write of the adversary (a nemesis that also sends requests) into a read or an `add`. The delta is
-/// nonzero, and valid in both workloads.
+/// Converts a *probe* into a counter operation. A probe is a read or write that the adversary (a nemesis) sends in
+/// addition to the regular load. A write becomes an `add` whose delta is positive, and therefore valid in both
+/// workloads.
 fn probe(access: Access) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),
@@ -129,8 +132,8 @@ fn probe(access: Access) -> Invocation {
     }
 }
 
-/// Returns a main phase of reads and additions with deltas in `delta_min..=4`, followed by a final read on every
-/// thread.
+/// Returns the phases of a run. The main phase mixes reads with additions, whose deltas are in `delta_min..=4`. In the
+/// final phase, every client thread reads once.
 fn phases(settings: &Settings, delta_min: i32) -> Phases {
     let stream = move |rng: &mut ChaCha8Rng| {
         loop {

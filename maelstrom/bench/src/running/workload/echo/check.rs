@@ -1,7 +1,7 @@
 //! The echo checker. It checks that every reply carries the value of its request.
 //!
-//! A definite error also counts as a wrong reply, because there is no reason to refuse an echo. An indefinite outcome,
-//! such as a timeout, is ignored.
+//! An operation that definitely failed (`Kind::Fail`) counts as a wrong reply, because a node has no reason to refuse
+//! an echo. An operation with an unknown outcome, such as a timeout, is ignored.
 
 use crate::check::{Analysis, Finding, Verdict, cite};
 use crate::edn::Value;
@@ -10,12 +10,12 @@ use crate::history::{History, Kind, Operation};
 /// The maximum number of mismatches that an explanation lists.
 const MAX_EXAMPLES: usize = 8;
 
-/// An echo whose reply differs from its request.
+/// An echo operation that was refused or returned the wrong text.
 #[derive(Clone, Debug)]
 pub struct Mismatch {
     /// The text that was sent.
     pub sent: Value,
-    /// The whole reply, or the sent text if the request was refused.
+    /// The whole body of the reply. If the node refused the request, this field equals `sent`.
     pub received: Value,
     /// The operation's completion.
     pub completion: Operation,

@@ -1,4 +1,4 @@
-//! Echo: each reply must carry the value of its request.
+//! The echo workload: each reply must contain the same value as its request.
 
 mod check;
 
@@ -14,9 +14,11 @@ use crate::seed::ChaCha8Rng;
 
 pub use check::EchoAnalysis;
 
+/// The workload's only request. Its type is `echo`, and it carries the value in a field that is also named `echo`.
 const CALLS: CallTable = CallTable(&[Call::exchange("echo", "echo", |reply| {
+    // A reply without the `echo` field is malformed.
     reply.take("echo")?;
-    // The history records the whole reply, with its field names as keywords.
+    // The history records the whole reply. The field names become EDN keywords.
     Ok(reply.to_keyword_map())
 })]);
 

@@ -1,4 +1,4 @@
-//! The g-set workload: a grow-only set, in which every node must eventually have every element.
+//! The g-set workload tests a grow-only set. Every node must eventually have every element.
 
 use serde_json::Value as Json;
 
@@ -38,6 +38,7 @@ impl Workload for GSet {
         &["add", "read"]
     }
 
+    /// The reply field `value` holds a set, so the order of its elements does not matter.
     fn sets(&self) -> &[&str] {
         &["value"]
     }
@@ -46,6 +47,8 @@ impl Workload for GSet {
         CALLS.operation(request)
     }
 
+    /// Converts a generic read or write into a `read` or an `add`. The adversary, a nemesis that sends its own
+    /// requests, uses these operations to probe the nodes.
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![set_probe(access, "add")]
     }
@@ -57,8 +60,8 @@ impl Workload for GSet {
         }
     }
 
-    /// The final phase is one read per thread. Unlike Maelstrom, Eddy marks these reads as final, because each must
-    /// return every element.
+    /// In the final phase, each client thread reads the set once. Each of these reads must return every element, so
+    /// Eddy marks them as final reads for the checker. Maelstrom does not mark them.
     fn phases(&self, settings: &Settings) -> Phases {
         set_phases(settings, "add")
     }
@@ -69,6 +72,7 @@ impl Workload for GSet {
 
     fn rules(&self, _: &Settings) -> Rules {
         Rules {
+            // Do not classify errors. Any error leaves the outcome of the operation unknown.
             handles_errors: false,
             ..Rules::default()
         }

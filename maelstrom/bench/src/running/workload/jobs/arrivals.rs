@@ -18,8 +18,9 @@ const TAIL_EXPONENT: f64 = 1.5;
 /// The size of the largest job, in units of work. The smallest job has one unit.
 const MAX_UNITS: f64 = 100.0;
 
-/// The maximum number of jobs that wait in memory for a client thread. Further arrivals are sampled once there is room,
-/// and keep their original arrival times. This prevents a user who raises the load during a run from exhausting memory.
+/// The maximum number of jobs that can wait for a free client thread. Without a limit, raising the load during a run
+/// could exhaust memory. At the limit, sampling pauses until there is room again. The pause does not change any job's
+/// arrival time.
 const MAX_BACKLOG: usize = 1_000_000;
 
 /// The capacity of a node.
@@ -32,7 +33,7 @@ pub struct Capacity {
 }
 
 impl Capacity {
-    /// Returns the capacity of the node with this index at full speed.
+    /// Returns the full capacity of a node, as configured in `settings`. Faults that slow the node down are ignored.
     pub fn of_node(node_index: usize, settings: &Settings) -> Capacity {
         let slots = Capacity::parse_slots(settings.options.text("capacities"));
         let slots = slots.expect("the option was accepted");
@@ -46,7 +47,7 @@ impl Capacity {
     ///
     /// # Errors
     ///
-    /// Returns an error if the list is empty or an element is not a positive integer within the limit.
+    /// Returns an error unless the text is a nonempty list of integers from 1 to `SLOTS`.
     pub(super) fn parse_slots(text: &str) -> Result<Vec<u64>, String> {
         let slots = text.split(',').map(|slots| slots.trim().parse().ok());
         let slots: Option<Vec<u64>> = slots
@@ -62,7 +63,7 @@ impl Capacity {
         json!({ "type": "capacity", "slots": self.slots, "ms_per_unit": self.ms_per_unit })
     }
 
-    /// Returns the service time of a job of size `units`.
+    /// Returns how long the node takes to run a job with `units` units of work.
     pub fn service_time(self, units: u64) -> Duration {
         Duration::from_millis(units.saturating_mul(self.ms_per_unit))
     }
@@ -75,13 +76,14 @@ struct Job {
     units: u64,
 }
 
-/// A Poisson stream of jobs. A job goes to the first node with probability `skew`, and otherwise to one of the other
-/// nodes at random. If the chosen node has no free client thread, the job waits, but its latency still counts from its
-/// arrival.
+/// A generator of jobs whose arrivals form a Poisson process. A job goes to the first node with probability `skew`, and
+/// otherwise to a random other node. If all client threads of the chosen node are busy, the job waits. The wait counts
+/// toward the job's latency.
 pub(super) struct Arrivals {
     nodes: Vec<String>,
     skew: f64,
-    /// The distribution of interarrival times. This is `None` if the rate is 0, in which case there are no jobs.
+    /// The distribution of the gaps between arrivals, in seconds. This is `None` if `--rate` is 0, which turns off all
+    /// jobs. Any other `--rate` is ignored, because `--load` determines the arrival rate.
     gap_distribution: Option<Exp<f64>>,
     next_arrival: Option<Duration>,
     next_job_number: u64,
@@ -103,8 +105,8 @@ impl Arrivals {
         }
     }
 
-    /// Samples all arrivals up to `now`. Returns the next arrival time, or `None` if the rate is 0 or the backlog is
-    /// full.
+    /// Samples all arrivals up to `now`. Returns the next arrival time, or `None` if jobs are turned off or the queues
+    /// already hold `MAX_BACKLOG` jobs.
     fn sample_until(&mut self, now: Duration, rng: &mut ChaCha8Rng) -> Option<Duration> {
         let gap_distribution = self.gap_distribution?;
         let mut next_arrival = self.next_arrival.unwrap_or(now);
@@ -123,7 +125,8 @@ impl Arrivals {
                 units: sample_units(rng),
             });
             self.next_job_number += 1;
-            // Cap the gap, because at a very low load it could overflow a `Duration`.
+            // At a very low load, the gap could overflow a `Duration`. Cap it at the largest number of seconds that a
+            // command-line option accepts.
             let gap_secs = gap_distribution
                 .sample(rng)
                 .min(SECONDS_OR_RUNS.get() as f64);
@@ -134,7 +137,7 @@ impl Arrivals {
     }
 }
 
-/// Returns the mean rate at which jobs arrive.
+/// Returns the mean arrival rate. `--load` specifies it as a fraction of the cluster's total capacity.
 pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
     let slots: u64 = (0..settings.nodes.len())
         .map(|node| Capacity::of_node(node, settings).slots)
@@ -145,7 +148,8 @@ pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
     load * units_per_second / mean_units()
 }
 
-/// Samples a size from the bounded Pareto distribution by inverse transform sampling, and rounds it up to whole units.
+/// Samples a job size from the bounded Pareto distribution, and rounds it up to whole units. Uses inverse transform
+/// sampling.
 fn sample_units(rng: &mut ChaCha8Rng) -> u64 {
     let uniform: f64 = rng.random();
     let truncated_mass = MAX_UNITS.powf(-TAIL_EXPONENT);

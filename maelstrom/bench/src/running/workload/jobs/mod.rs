@@ -1,9 +1,10 @@
-//! The jobs workload: load balancing, measured against an omniscient scheduler.
+//! The jobs workload, which tests load balancing. A cluster is compared with an ideal, omniscient scheduler.
 //!
-//! Every node is a worker with a number of slots, and accepts jobs from clients. Each slot runs one job at a time. By
-//! default, most jobs arrive at the first node. The load is open-loop: arrival times are sampled in advance and do not
-//! depend on replies. A job's latency counts from its scheduled arrival, so a slow cluster cannot look faster by
-//! slowing down its clients.
+//! Every node is a worker that accepts jobs from clients. A worker has a number of slots, and each slot runs one job at
+//! a time. By default, most jobs arrive at the first node.
+//!
+//! The load is open-loop: arrival times are sampled in advance and do not depend on replies. A job's latency is
+//! measured from its scheduled arrival, so a slow cluster cannot look faster by slowing down its clients.
 
 mod arrivals;
 mod check;
@@ -33,12 +34,12 @@ pub use slow::Slow;
 /// A client waits this long for a job to complete before the outcome counts as unknown.
 const JOB_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The maximum number of attempts to ask a node which jobs it has executed.
+/// The maximum number of attempts for the `executed` request, which asks a node for the jobs that it has executed.
 const MAX_ATTEMPTS: u32 = 5;
 
-/// The default number of client threads per node. If no thread is free, jobs queue in arrival order, outside the
-/// cluster's control. There must therefore be enough threads for the largest backlog. At 70% load, a few hundred jobs
-/// wait at the first node if a four-slot node becomes five times slower.
+/// The default number of client threads per node. If no thread is free, jobs wait in arrival order at the clients,
+/// where the cluster cannot schedule them. There must therefore be enough threads for the largest backlog. For example,
+/// at 70% load, making a four-slot node five times slower leaves a few hundred jobs waiting at the first node.
 const THREADS_PER_NODE: usize = 400;
 
 /// The jobs workload.
@@ -114,7 +115,8 @@ impl Workload for Jobs {
         THREADS_PER_NODE * nodes
     }
 
-    /// Accepts only `job` requests. The `executed` request belongs to the final phase.
+    /// Converts a `job` request into an operation. Returns `None` for an `executed` request, which only the final phase
+    /// of a run may send.
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
         let field = |name| request.get(name).map(Value::from_json);
         let (job, units) = (field("job")?, field("units")?);
@@ -122,8 +124,8 @@ impl Workload for Jobs {
         (request["type"] == "job").then(|| Invocation::new("job", value))
     }
 
-    /// Returns the load, as a fraction of the cluster's capacity. A rate of 0 turns the load off, and any other rate
-    /// has no effect.
+    /// Returns the offered load (`--load`), as a fraction of the cluster's capacity. This workload ignores the rate
+    /// setting, except that a rate of 0 turns the load off.
     fn traffic(&self, settings: &Settings) -> f64 {
         if settings.rate > 0.0 {
             settings.options.get("load")

@@ -10,9 +10,10 @@ use crate::workload::Settings;
 /// How many times longer a job takes on a slow node.
 const SLOWNESS_FACTOR: u64 = 5;
 
-/// Slows down one node at a time by sending it a `capacity` request.
+/// A fault that slows down one node at a time. It sends the node a `capacity` request that sets a lower speed.
 #[derive(Clone, Debug)]
 pub struct Slow {
+    /// The normal capacity (slot count and speed) of each node.
     capacities: Vec<Capacity>,
     slow_node: Option<usize>,
 }
@@ -29,6 +30,7 @@ impl Slow {
         }
     }
 
+    /// Makes jobs on `node` take `factor` times as long as normal. Returns the value to record in the history.
     fn set_slowness(&self, node: usize, factor: u64, context: &mut FaultContext<'_>) -> Value {
         let Capacity { slots, ms_per_unit } = self.capacities[node];
         let capacity = Capacity {

@@ -1,4 +1,5 @@
-//! The kafka client, which tracks its assigned keys and its read position in each key's log.
+//! The client of the `kafka` workload. Each key names a log of messages. The client polls the keys that are assigned to
+//! it, and tracks its read position in each log.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +10,13 @@ use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::workload::{Client, Fields, Malformed, Step};
 
-/// A client of the kafka workload. A new client has no assigned keys.
+/// A client of the `kafka` workload. A new client has no assigned keys.
 #[derive(Default)]
 pub(super) struct KafkaClient {
     /// The next offset to read for each assigned key.
     positions: BTreeMap<String, i64>,
-    /// The result of the current poll. It is held here while the client commits the polled offsets.
+    /// The result of the current poll operation. A poll that returns messages takes a second request, `commit_offsets`,
+    /// and the result is kept here until that request succeeds.
     pending_poll_result: Option<Value>,
 }
 
@@ -36,6 +38,7 @@ impl Client for KafkaClient {
                 let keys = assigned_keys(invocation);
                 Step::Call(json!({ "type": "list_committed_offsets", "keys": keys }))
             }
+            // The only other operation is `crash`, which replaces this client with a new one.
             _ => Step::Crash,
         }
     }
@@ -73,8 +76,8 @@ impl Client for KafkaClient {
 }
 
 impl KafkaClient {
-    /// Handles the reply to a poll. If the reply contains messages, advances the read positions past them and commits
-    /// their offsets.
+    /// Handles the reply to a poll. If the reply contains messages, this method advances the read positions past them,
+    /// and returns a request to commit each key's highest offset.
     ///
     /// The positions advance before the commit, and are not rolled back if the commit fails.
     fn handle_poll_reply(&mut self, body: &Json) -> Result<Step, Malformed> {
@@ -101,9 +104,9 @@ impl KafkaClient {
         ))
     }
 
-    /// Replaces the assigned keys. A key that stays assigned keeps its position, and a newly assigned key starts at
-    /// offset 0. Starting at 0 matches Maelstrom's client, which requests the committed offsets but ignores them. A
-    /// run's metrics depend on this behavior.
+    /// Replaces the assigned keys. A key that stays assigned keeps its position. A newly assigned key starts at offset
+    /// 0, not at its committed offset. This imitates Maelstrom's client, which also requests the committed offsets and
+    /// then ignores them. Starting elsewhere would change a run's metrics.
     fn assign(&mut self, keys: &[&str]) {
         let old_positions = std::mem::take(&mut self.positions);
         let position = |key: &str| old_positions.get(key).copied().unwrap_or(0);
@@ -133,7 +136,8 @@ fn parse_message(pair: &Json) -> Result<(i64, &Json), Malformed> {
     }
 }
 
-/// Returns the result of a poll in the history's format: `[[:poll {"7" [[5 9]]}]]`.
+/// Converts the result of a poll to the history's format. For example, `[[:poll {"7" [[5 9]]}]]` means that key "7" has
+/// message 9 at offset 5.
 fn poll_result_value(logs: &[(&String, Log<'_>)]) -> Value {
     let pair = |(offset, message): &(i64, &Json)| {
         Value::Vector([(*offset).into(), Value::from_json(message)].into())

@@ -1,4 +1,4 @@
-//! The final phase, in which every client reads all logs from the beginning.
+//! The final phase of the Kafka workload, in which every client reads all logs from the beginning.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,14 +12,18 @@ use super::{assign, crash, poll};
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Operation, Process};
 
-/// The maximum time between two polls of a thread. Gaps are uniformly distributed, so the mean is half of this value.
+/// The maximum time between two consecutive polls by one thread. The actual gaps are uniformly distributed, so their
+/// mean is half of this value.
 const MAX_POLL_GAP: Duration = Duration::from_millis(400);
 
-/// The generator of the final phase. Each thread first invokes `crash` to get a fresh client. It then assigns
-/// itself every key that was ever written, and polls until it reaches the end of each log.
+/// Generates the operations of the final phase. As in Jepsen, each *thread* performs one operation at a time through a
+/// client.
 ///
-/// If a poll times out, the thread continues with a new client that has no assigned keys. Its polls then return
-/// nothing, so it keeps polling until the phase's time limit. Maelstrom behaves the same way.
+/// Each thread first invokes `crash` to get a fresh client. It then invokes `assign` to subscribe to every key that was
+/// ever written. Finally, it polls until it reaches the end of each key's log.
+///
+/// If a poll times out, the thread gets another new client, which is not subscribed to any keys. All later polls return
+/// nothing, so the thread keeps polling until the phase's time limit. Maelstrom behaves the same way.
 pub(super) struct FinalReads {
     offsets: Rc<RefCell<OffsetTracker>>,
     /// One reader per thread. Empty until the phase starts.
@@ -31,10 +35,11 @@ struct Reader {
     stage: Stage,
     /// The earliest time of the next operation.
     next_op_time: Duration,
-    /// The keys that the thread has not finished reading, each with its last offset.
+    /// The keys that the thread has not finished reading. Each key maps to the last offset of its log.
     unfinished_keys: BTreeMap<Key, i64>,
 }
 
+/// The operation that a thread invokes next.
 #[derive(Clone, Copy)]
 enum Stage {
     Crash,
@@ -43,7 +48,7 @@ enum Stage {
 }
 
 impl FinalReads {
-    /// Creates a final phase that reads up to the `offsets` that are known when it starts.
+    /// Creates the generator. When the phase starts, the highest offsets in `offsets` determine where each log ends.
     pub fn new(offsets: Rc<RefCell<OffsetTracker>>) -> FinalReads {
         FinalReads {
             offsets,
@@ -115,6 +120,7 @@ impl Generator for FinalReads {
         if self.readers.is_empty() {
             return;
         }
+        // A process number modulo the thread count is the index of the process's thread.
         let thread = process as usize % self.readers.len();
         let unfinished_keys = &mut self.readers[thread].unfinished_keys;
         for (key, polled_offset) in highest_offsets(operation, "poll") {

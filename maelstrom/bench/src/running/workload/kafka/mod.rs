@@ -1,8 +1,9 @@
 //! The kafka workload: append-only logs. Every acknowledged message must be read, and reads must follow log order.
 //!
-//! Clients `send` messages to keys, and `poll` their assigned keys from their current positions. Occasionally, an
-//! `assign` operation changes a client's keys, or a `crash` operation replaces the client. In the final phase, every
-//! client reads all logs from the beginning.
+//! Each key has its own log. A client can `send` a message to any key. It can also `poll` the keys that are assigned to
+//! it, and each poll continues where the previous one ended. Occasionally, an `assign` operation changes a client's
+//! keys, or a `crash` operation discards the client and starts a fresh one. In the final phase, every client reads all
+//! logs from the beginning.
 
 mod client;
 mod final_phase;
@@ -28,7 +29,7 @@ use final_phase::FinalReads;
 use offsets::{Key, OffsetTracker};
 use traffic::TrafficGenerator;
 
-/// The final phase ends after this time, whether or not every client has read everything.
+/// The final phase ends after at most this long, even if some clients have not read everything.
 const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The kafka workload.
@@ -68,13 +69,15 @@ impl Workload for Kafka {
         ]
     }
 
-    /// Accepts only sends. A poll depends on the client's positions, so it cannot be derived from a single request.
+    /// Converts a `send` request into an operation, and returns `None` for any other request. A `poll` operation
+    /// depends on how far the client has already read, so it cannot be derived from a single request.
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         let (key, message) = (request.get("key")?.as_str()?, request.get("msg")?);
         let fields = [key.into(), Value::from_json(message)];
         (request["type"] == "send").then(|| Invocation::new("send", micro_op_value("send", fields)))
     }
 
+    /// Returns the operations with which the adversary (an adaptive nemesis) reads or writes a key.
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         match access {
             Access::Read(key) => vec![assign([&Key::from(key)]), poll()],
@@ -91,7 +94,8 @@ impl Workload for Kafka {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        // The main phase records the offsets that the final phase must reach.
+        // The main phase records the offsets that it sees. The final phase then reads each log up to its last recorded
+        // offset.
         let offsets: Rc<RefCell<OffsetTracker>> = Rc::default();
         let traffic = TrafficGenerator::new(settings, Rc::clone(&offsets));
         Phases::main(Stagger::new(settings.rate, traffic)).then(FinalPhase {
@@ -116,7 +120,8 @@ impl Workload for Kafka {
     }
 }
 
-/// Returns the value of an operation with a single micro-operation.
+/// Builds the value of an operation. The value is a list with one micro-operation, such as `[[:send "k" 1]]`. In this
+/// example, `f` is `send`.
 fn micro_op_value(f: &str, fields: impl IntoIterator<Item = Value>) -> Value {
     let micro_op = [Value::keyword(f)].into_iter().chain(fields);
     Value::Vector([Value::Vector(micro_op.collect())].into())

@@ -1,24 +1,24 @@
-//! Tracks how far each key has been written and read, according to the history.
+//! Tracks how far each key's log has been written and read, based on the operations in the history.
 
 use std::collections::BTreeMap;
 
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The key of a log: a number for generated operations, or any string for a manual request.
+/// The key of a log. Generated operations use numbers as keys, but a request from the user may use any string.
 pub(super) type Key = Value;
 
 /// Tracks the offsets that sends and polls have returned.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OffsetTracker {
-    /// The highest offset of each key that any client sent or polled.
+    /// For each key, the highest offset that any send or poll has returned.
     pub highest: BTreeMap<Key, i64>,
-    /// The keys with an acknowledged message that no poll has reached yet.
+    /// The keys whose polls lag behind their sends. Each has an acknowledged message that no poll has reached yet.
     pub unseen: BTreeMap<Key, KeyProgress>,
 }
 
-/// The highest sent and polled offsets of one key. Both are reset whenever the polled offset catches up with the sent
-/// offset.
+/// The highest sent offset and the highest polled offset of one key. The tracker forgets both offsets as soon as the
+/// polled offset catches up with the sent offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct KeyProgress {
     /// The highest offset that a send returned, or -1 if there is none.
@@ -38,9 +38,10 @@ impl OffsetTracker {
         }
     }
 
-    /// Records new offsets. A key is removed from `unseen` once its polled offset catches up with its sent offset.
-    /// Removal discards the polled offset, so a message counts as unseen if its acknowledgement arrives after it was
-    /// polled. Maelstrom behaves the same way.
+    /// Records new offsets for a key, and removes the key from `unseen` if its polls have caught up with its sends.
+    ///
+    /// Removing the key also discards its polled offset. So if a message is polled first and its send is acknowledged
+    /// later, the message counts as unseen. Maelstrom behaves the same way.
     fn record_progress(&mut self, key: Key, update: KeyProgress) {
         let highest = self.highest.entry(key.clone()).or_insert(-1);
         *highest = (*highest).max(update.sent).max(update.polled);
@@ -56,8 +57,8 @@ impl OffsetTracker {
     }
 }
 
-/// Returns the highest offset of each key in `operation`. Returns nothing unless the operation succeeded and its name
-/// is `f`.
+/// Returns the highest offset of each key in `operation`. The list is empty if the operation did not succeed, or if its
+/// name is not `operation_name`.
 pub(super) fn highest_offsets(operation: &Operation, f: &str) -> Vec<(Key, i64)> {
     if operation.kind != Kind::Ok || operation.f != f {
         return Vec::new();
@@ -67,8 +68,8 @@ pub(super) fn highest_offsets(operation: &Operation, f: &str) -> Vec<(Key, i64)>
     micro_ops.flat_map(highest_offsets_in_micro_op).collect()
 }
 
-/// Returns the keys and highest offsets of a micro-operation. Both `[:send "7" [5 9]]` and `[:poll {"7" [[5 9]]}]`
-/// yield key 7 and offset 5.
+/// Returns the highest offset of each key in a micro-operation (one send or poll). For example, both
+/// `[:send "7" [5 9]]` and `[:poll {"7" [[5 9]]}]` contain message 9 at offset 5 of key 7, so the result is `[(7, 5)]`.
 fn highest_offsets_in_micro_op(micro_op: &[Value]) -> Vec<(Key, i64)> {
     let offset = |pair: &Value| pair.as_seq()?.first()?.as_int();
     match micro_op {
@@ -84,6 +85,7 @@ fn highest_offsets_in_micro_op(micro_op: &[Value]) -> Vec<(Key, i64)> {
     }
 }
 
+/// Converts a key's name to a number if the name is that number's canonical form. Other names remain strings.
 fn parse_key(name: &Value) -> Option<Key> {
     let text = name.as_str()?;
     let number = text.parse::<u64>().ok().filter(|n| n.to_string() == text);
@@ -97,6 +99,7 @@ mod tests {
     use super::*;
     use crate::history::{History, read_file};
 
+    /// Loads the Kafka histories that were recorded with Maelstrom, along with their paths.
     fn golden_histories() -> Vec<(String, History)> {
         let golden_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
         let runs = std::fs::read_dir(golden_dir).expect("golden histories");
@@ -115,6 +118,8 @@ mod tests {
         extra.find(|(key, _)| key == name).map(|(_, value)| value)
     }
 
+    /// Maelstrom's histories reveal which keys Maelstrom tracked. Some `assign` operations list the unseen keys, and
+    /// each `assign` in the final phase lists all keys.
     #[test]
     fn tracked_keys_match_maelstrom_histories() {
         let (mut unseen_assigns, mut final_assigns) = (0, 0);

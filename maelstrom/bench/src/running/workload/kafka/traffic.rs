@@ -1,4 +1,8 @@
-//! Generates the main phase: mostly `send` and `poll` operations, and an occasional `assign` or `crash`.
+//! Generates the operations for the main phase of a Kafka run (everything before the final reads). Most operations are
+//! a `send` or a `poll`. An occasional `assign` changes the keys that a client polls, and an occasional `crash`
+//! restarts a client.
+//!
+//! A key is *unseen* if it has an acknowledged message that no poll has returned yet.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -16,23 +20,26 @@ use crate::workload::Settings;
 
 /// On average, one in this many operations is an `assign`.
 const OPERATIONS_PER_ASSIGN: u32 = 64;
-/// On average, one in this many `assign` operations also includes every key with messages that no client has polled.
+/// On average, one in this many `assign` operations is a *catch-up*, which also assigns all unseen keys.
 const ASSIGNS_PER_CATCH_UP: u32 = 3;
 /// The mean time between two crashes of the same client.
 const MEAN_CRASH_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Generates the operations of the main phase, each as soon as a thread is free.
+/// Generates the next operation as soon as a client thread is free.
 pub(super) struct TrafficGenerator {
     keys: KeyPool,
-    /// An operation that was sampled but postponed, because an `assign` took its place.
+    /// A `send` or `poll` that was sampled but has not run yet, because an `assign` was generated in its place.
     postponed_access: Option<Access>,
+    /// The time at which the next crash is due, or `None` before the first operation.
     next_crash: Option<Duration>,
+    /// The longest gap between one crash and the next crash of any client. Gaps are uniformly distributed, starting at
+    /// zero.
     max_crash_gap: Duration,
     offsets: Rc<RefCell<OffsetTracker>>,
 }
 
 impl TrafficGenerator {
-    /// Creates a generator that keeps `offsets` up to date.
+    /// Creates a generator. The generator updates `offsets` as operations complete.
     pub fn new(settings: &Settings, offsets: Rc<RefCell<OffsetTracker>>) -> TrafficGenerator {
         let client_count = settings.concurrency.max(1) as f64;
         TrafficGenerator {
@@ -47,8 +54,8 @@ impl TrafficGenerator {
         }
     }
 
-    /// Decides whether the next operation is a crash, and if so, schedules the following crash. Once a crash is due,
-    /// each call chooses between the crash and a regular operation with equal probability.
+    /// Returns whether the next operation is a crash. Once a crash is due, each call returns `true` with probability
+    /// 1/2. Returning `true` also schedules the following crash.
     fn decide_crash(&mut self, context: &mut Turn<'_>) -> bool {
         let crash_time = *self.next_crash.get_or_insert(context.now);
         let should_crash = crash_time <= context.now && context.rng.random();
@@ -73,8 +80,8 @@ impl TrafficGenerator {
         }
     }
 
-    /// Returns an `assign` operation for `key`. Sometimes the operation also includes every key with an acknowledged
-    /// message that no client has polled, because old keys would otherwise rarely be read again.
+    /// Returns an `assign` operation for `key`. Sometimes the operation also assigns all unseen keys. Without these
+    /// catch-ups, clients would rarely poll old keys again.
     fn sample_assign(&self, key: u64, rng: &mut ChaCha8Rng) -> Invocation {
         let offsets = self.offsets.borrow();
         let (key, unseen) = (&Value::from(key), &offsets.unseen);

@@ -1,4 +1,4 @@
-//! Chooses which node to query next.
+//! The operation generator of the leader election workload. Each operation asks a node who the leader is.
 
 use super::leader_query;
 use crate::generator::{Generator, Next, Turn};

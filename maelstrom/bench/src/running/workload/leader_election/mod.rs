@@ -1,7 +1,8 @@
 //! The leader-election workload: clients repeatedly ask every node for the current leader and term.
 //!
 //! A *tenure* is one node's leadership in one term. A *claim* is a reply in which a node names itself as the leader.
-//! From the claims, the checker derives an interval during which each tenure must have lasted, and looks for overlaps.
+//! A tenure must have lasted at least from its first claim to its last claim. The checker looks for overlaps between
+//! these intervals.
 
 mod check;
 mod generator;
@@ -58,6 +59,7 @@ impl Workload for LeaderElection {
     }
 
     fn validate(&self, settings: &Settings) -> Result<(), String> {
+        // If there are too few client threads, the error message suggests one thread per node.
         settings.require_thread_per_node("leader-election asks every node", 1)
     }
 
@@ -65,11 +67,13 @@ impl Workload for LeaderElection {
         (request["type"] == "leader").then(|| leader_query(node))
     }
 
+    /// Returns the operation that the adversary (a nemesis that also sends requests) uses to test a node.
     fn probe(&self, _: Access, node: &str, _: &Settings) -> Vec<Invocation> {
         vec![leader_query(node)]
     }
 
-    /// A reply proves that there is a leader only if the node reports itself as the leader.
+    /// A reply shows progress if the replying node names itself as the leader. A reply that names another node does not
+    /// prove that there is a leader.
     fn shows_progress(&self, completion: &Operation) -> bool {
         completion.value.get("leader") == completion.value.get("node")
     }
@@ -97,6 +101,7 @@ impl Workload for LeaderElection {
     fn rules(&self, settings: &Settings) -> Rules {
         Rules {
             idempotent: vec!["leader".into()],
+            // A client can be reused even after an operation with an unknown outcome.
             reusable: true,
             timeout: (settings.latency * 10).max(MIN_REPLY_TIMEOUT),
             ..Rules::default()

@@ -1,8 +1,10 @@
 //! The lin-kv workload: independent registers, each of which must be linearizable.
 //!
-//! Checking linearizability is expensive, so each register is used only briefly, by one group of client threads. A
-//! group has two threads per node, and moves to a fresh key once too many processes have used its current key. As in
-//! Jepsen, a thread continues as a new process after every operation with an unknown outcome.
+//! Checking linearizability is expensive, so each register is used only briefly. The client threads are divided into
+//! groups, and each group has twice as many threads as there are nodes. A group uses one register (key) at a time.
+//!
+//! As in Jepsen, a thread continues as a new process after every operation with an unknown outcome. Once too many
+//! processes have used a group's key, the group moves to a fresh key.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -21,8 +23,8 @@ use crate::generator::{Access, Generator, Invocation, Next, Stagger, Threads, Tu
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
-/// Maelstrom's limit on the number of processes per key. With 11 or more nodes, a single group exceeds this limit, and
-/// Maelstrom never finds a usable key. In that case, Eddy uses the group size as the limit.
+/// Maelstrom's limit on the number of processes per key. With 11 or more nodes, a group starts with more processes than
+/// this, so Maelstrom abandons every key before using it. Eddy avoids that by raising the limit to the group size.
 const MAX_PROCESSES_PER_KEY: usize = 20;
 
 /// The lin-kv workload.
@@ -116,6 +118,7 @@ impl Workload for LinKv {
     fn rules(&self, settings: &Settings) -> Rules {
         Rules {
             idempotent: vec!["read".into()],
+            // A thread keeps its client after an operation with an unknown outcome.
             reusable: true,
             timeout: (settings.latency * 10).max(Duration::from_secs(1)),
             ..Rules::default()
@@ -129,8 +132,8 @@ impl Workload for LinKv {
 
 /// Generates register operations, and assigns a key to each group of threads.
 struct RegisterGenerator {
-    /// The reader threads. As in Maelstrom, the readers are the lowest-numbered threads of the whole run, not of each
-    /// group. All readers are therefore in the first group, and the other groups only write.
+    /// The threads that issue reads. As in Maelstrom, these are the lowest-numbered threads overall, not the lowest in
+    /// each group. All readers are therefore in the first group, and the other groups only write.
     readers: Range<usize>,
     groups: Vec<ThreadGroup>,
     next_key: u64,
@@ -244,12 +247,13 @@ impl Client for LinKvClient {
             "read" => fields.take_any("value")?,
             _ => value.clone(),
         };
+        // Reject a reply that has unexpected fields.
         fields.end()?;
         Ok(Step::Ok(key_value_pair(key.clone(), value)))
     }
 }
 
-/// Splits the value of an operation into the register's key and value.
+/// Splits the `[key value]` pair that the history records.
 fn split_key_value(value: &Value) -> (&Value, &Value) {
     match value.as_seq() {
         Some([key, value]) => (key, value),

@@ -1,4 +1,4 @@
-//! The final phase, which reads the whole state from every node.
+//! The final phase of the orders workload. This phase reads the shop's whole state from every node.
 
 use std::collections::VecDeque;
 
@@ -8,18 +8,19 @@ use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation, Process};
 use crate::workload::Settings;
 
-/// The number of attempts after which a final read counts as unanswered.
+/// The maximum number of attempts for each final read.
 const MAX_ATTEMPTS: u32 = 5;
 
-/// Asks every node for the stock and statistics of every product, and for the status of every order. A read that fails
-/// or times out is retried a few times.
+/// Asks every node for each product's stock and sales statistics, and for each order's status. A read that fails or
+/// times out is retried a few times.
 pub(super) struct FinalReads {
     nodes: Vec<String>,
     product_count: u64,
     order_ids: OrderIds,
-    /// The remaining reads of each node, each with its attempt number. This is `None` until the phase starts.
+    /// For each node, the reads that have yet to be sent, with their attempt numbers. This is `None` until the phase
+    /// starts.
     remaining_reads: Option<Vec<VecDeque<(Invocation, u32)>>>,
-    /// The read that is in flight on each thread, with its attempt number.
+    /// For each thread, the read that is in flight, with its attempt number.
     in_flight: Vec<Option<(Invocation, u32)>>,
 }
 
@@ -64,6 +65,7 @@ impl Generator for FinalReads {
         let free_threads =
             (0..context.threads.len()).filter(|&thread| context.threads.is_free(thread));
         for thread in free_threads {
+            // Threads are assigned to nodes round-robin.
             if let Some(read) = remaining_reads[thread % node_count].pop_front() {
                 let invocation = read.0.clone();
                 self.in_flight[thread] = Some(read);

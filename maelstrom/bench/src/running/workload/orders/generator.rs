@@ -1,4 +1,5 @@
-//! Generates the main phase: orders, payments, restocks and reads, with occasional retries.
+//! Generates the main phase of the `orders` workload. The operations are orders, payments, restocks and reads, and some
+//! of them are retried.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -17,21 +18,21 @@ use crate::workload::Settings;
 
 /// On average, one in this many operations is a retry of an earlier operation.
 const OPERATIONS_PER_RETRY: u32 = 10;
-/// The probability that a retry repeats an operation with an unknown outcome, if there is one. The other retries repeat
-/// an operation with a known outcome.
+/// The probability that a retry picks an operation whose outcome is unknown, provided that such an operation exists.
+/// All other retries pick an operation whose outcome is known.
 const UNKNOWN_RETRY_FRACTION: f64 = 0.75;
 /// On average, one in this many payments is sent before its order.
 const PAYMENTS_PER_EARLY_PAYMENT: u32 = 3;
 /// The exponent of the Zipf distribution of product popularity.
 const ZIPF_EXPONENT: f64 = 1.0;
-/// The maximum quantity of an order line, which is the part of an order that requests one product.
+/// The maximum quantity in an order line. An order has one *line* for each product that it requests.
 const MAX_QUANTITY: u64 = 5;
 /// The number of recent orders that later payments and status reads can refer to.
 const MAX_RECENT_ORDERS: usize = 1000;
 /// The number of recent operations that are kept as candidates for a retry.
 const MAX_RETRY_CANDIDATES: usize = 200;
 
-/// The IDs of all orders so far. The final phase reads the status of each order.
+/// The IDs of all orders so far. After the main phase, a final phase reads the status of each of these orders.
 pub(super) type OrderIds = Rc<RefCell<Vec<String>>>;
 
 /// Generates the operations of the main phase, each on the next free thread.
@@ -44,11 +45,12 @@ pub(super) struct TrafficGenerator {
     next_payment: u64,
     /// The products that have been restocked at least once.
     stocked_products: BTreeSet<String>,
-    /// Operations that must be sent next: the initial restocks of an order's products, followed by the order itself.
+    /// The operations that must be sent next: first a restock for each product that an order is the first to request,
+    /// and then that order.
     queued_ops: VecDeque<Invocation>,
     /// The IDs of recently sent orders, which may not have been paid yet.
     recent_orders: VecDeque<String>,
-    /// The IDs of orders that have not been sent yet, although their payment has.
+    /// The IDs of orders whose payment was sent early. The orders themselves have not been sent yet.
     prepaid_orders: VecDeque<String>,
     /// Recent operations with a known outcome, which may be retried.
     answered_ops: VecDeque<Invocation>,
@@ -113,8 +115,9 @@ impl TrafficGenerator {
         Some(candidates[index].clone())
     }
 
-    /// Queues an order and returns the next queued operation. If a product in the order has never been restocked, a
-    /// restock is queued first, so that even a short run at a low rate has something to sell.
+    /// Queues a new order, and returns the operation at the front of the queue. If a product in the order has never
+    /// been restocked, a restock is queued ahead of the order. This ensures that even a short run at a low rate has
+    /// something to sell.
     fn sample_order(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         let id = match self.prepaid_orders.pop_front() {
             Some(id) => id,
@@ -153,13 +156,13 @@ impl TrafficGenerator {
         id
     }
 
-    /// Records an order that the user or the adversary (a nemesis that also sends requests) sent, so that the final
-    /// phase also reads it.
+    /// Adds an order's ID to `order_ids` if the ID is new, so that the final phase reads the order's status. A new ID
+    /// comes from outside this generator: from the user, or from the adversary (a nemesis that also sends requests).
     fn record_external_order(&mut self, order: &Value) {
         let Some(id) = order.get("order").and_then(Value::as_str) else {
             return;
         };
-        // This method also sees the generator's own orders. Their IDs are near the end of the list, so search backward.
+        // Most orders come from this generator. Their IDs are already near the end of the list, so search backward.
         let mut order_ids = self.order_ids.borrow_mut();
         if !order_ids.iter().rev().any(|other| other == id) {
             order_ids.push(id.to_owned());
@@ -187,8 +190,8 @@ impl TrafficGenerator {
         map_invocation("pay", fields)
     }
 
-    /// Returns a restock. An order line has 3 units on average and there are eleven orders per restock, so a restock of
-    /// 30 to 60 units is enough for most orders, but not for all.
+    /// Returns a restock of 30 to 60 units. On average, there are eleven orders per restock, and an order line requests
+    /// 3 units. The stock is therefore enough for most orders, but not for all.
     fn sample_restock(&mut self, product: String, rng: &mut ChaCha8Rng) -> Invocation {
         self.stocked_products.insert(product.clone());
         let fields = [
@@ -252,7 +255,8 @@ fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) {
     queue.push_back(item);
 }
 
-/// Adds the node of `thread` to the operation's value, so that the history shows where the request went.
+/// Adds a `node` field to the invocation's value, so that the history shows where the request went. The field names the
+/// node to which `thread` sends its requests.
 pub(super) fn with_target_node(
     mut invocation: Invocation,
     thread: usize,
@@ -265,7 +269,7 @@ pub(super) fn with_target_node(
     invocation
 }
 
-/// Returns an operation's value without its status and node.
+/// Returns the fields of the original request: the operation's value without the `status` and `node` fields.
 fn request_fields(operation: &Operation) -> Value {
     let mut value = operation.value.clone();
     if let Value::Map(entries) = &mut value {

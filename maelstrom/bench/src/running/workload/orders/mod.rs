@@ -1,8 +1,9 @@
 //! The orders workload: a shop that must never oversell its stock.
 //!
-//! An order consists of lines, each with a product and a quantity. It is atomic: it takes stock for all of its lines or
-//! for none. A payment may arrive before its order, may arrive twice, or may refer to a rejected order. Every node
-//! serves every kind of request. Each request that changes state carries an ID, and must be idempotent.
+//! An order consists of lines, each with a product and a quantity. Orders are atomic: the shop fulfills either all
+//! lines or none. A payment may arrive before its order, may arrive twice, or may refer to a rejected order. Every node
+//! serves every kind of request. A request that changes state carries an ID, and a retry with the same ID must have no
+//! further effect.
 
 mod check;
 mod final_phase;
@@ -28,7 +29,7 @@ use generator::{OrderIds, TrafficGenerator};
 
 pub use check::OrdersAnalysis;
 
-/// The time limit of the final phase, within which every node must answer all of its final reads.
+/// The time limit of the final phase. Every node must answer all final reads within this time.
 const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(60);
 
 /// The names of the read-only operations.
@@ -132,7 +133,7 @@ fn product_name(number: u64) -> String {
     format!("p{number}")
 }
 
-/// Parses the result fields of a reply to a request of type `f`.
+/// Extracts the result from the `fields` of a reply. `f` is the type of the request.
 fn parse_reply(f: &str, fields: &mut Fields<'_>) -> ResultFields {
     Ok(match f {
         "order" => {

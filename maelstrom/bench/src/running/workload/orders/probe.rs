@@ -6,17 +6,22 @@ use crate::edn::Value;
 use crate::generator::{Access, Invocation};
 use crate::workload::Settings;
 
-/// One in this many writes is a restock. Each remaining write is an order for two products, which may belong to
-/// different shards. The constant must be odd: the adversary alternates between two keys, so with an even value one
-/// product would get all restocks.
+/// One in this many writes becomes a restock. The remaining writes become orders. Each order is for two products, and
+/// these may belong to different shards.
+///
+/// This constant must be odd. The adversary alternates between two keys, so with an even value, all restocks would go
+/// to the same product.
 const WRITES_PER_RESTOCK: u64 = 3;
 
-/// The quantity of a restock. It is enough for only about two orders, so some orders are rejected.
+/// The number of units that a restock adds. This is enough for only about two orders, so some orders are rejected for
+/// lack of stock.
 const RESTOCK_QUANTITY: u64 = 4;
 
-/// Maps the key to a product, and returns an order, a restock or a stock read for that product.
+/// Returns the operation for a read or a write by the adversary. The key selects a product. A read becomes a query for
+/// the stock of that product, and a write becomes an order or a restock.
 pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec<Invocation> {
-    // Map keys onto the workload's own products, because the final phase reads only those.
+    // Use the same products as the rest of the workload, because the final reads at the end of the run cover only those
+    // products.
     let products: u64 = settings.options.get("products");
     let product_of = |key: u64| Value::from(product_name(key % products));
     let node = ("node", Value::from(node));
@@ -32,6 +37,8 @@ pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec
             ],
         ),
         Access::Write(key, id) => {
+            // An order has one line item per product. The second product comes from the adjacent key, and is omitted if
+            // both keys map to the same product.
             let line = |key: u64| Value::vector([product_of(key), 1_u64.into()]);
             let keys = [key, key ^ 1];
             let line_count = 1 + usize::from(product_of(keys[0]) != product_of(keys[1]));

@@ -46,7 +46,8 @@ fn g_set_history_records_read_results() {
     );
 }
 
-/// Runs a counter workload. Returns how often each delta was added, and the number of reads in the main phase.
+/// Runs a counter workload. Returns a map from each delta to the number of `add` operations with that delta. Also
+/// returns the number of reads, not counting the final reads.
 fn count_deltas_and_reads(counter: &dyn Workload) -> (BTreeMap<i64, usize>, usize) {
     let history = run(counter, settings(1, 3, 1000.0), 10, reply_ok);
     let mut deltas = BTreeMap::new();
@@ -75,6 +76,8 @@ fn pn_counter_has_expected_deltas_and_read_ratio() {
 fn g_counter_has_expected_deltas_and_read_ratio() {
     let (deltas, reads) = count_deltas_and_reads(&GCounter);
     let adds = deltas.values().sum();
+    // The g-counter generates the same operations as the pn-counter but omits the negative deltas, which are half of
+    // the adds. That leaves two reads per add.
     assert_fraction(reads, reads + adds, 2.0 / 3.0);
     assert!(deltas.keys().copied().eq(0..5));
     deltas

@@ -1,10 +1,12 @@
-//! Tests of the kafka workload against in-memory logs.
+//! Tests the kafka workload by running it against a stub node that keeps its logs in memory.
+//!
+//! The arguments of `settings` are the number of nodes, the number of client threads, and the rate in ops/s.
 
 use std::collections::BTreeSet;
 
 use super::*;
 
-/// A correct node with one log per key and offsets that start at 0.
+/// A node with one log per key. Offsets start at 0. By default, the node behaves correctly.
 #[derive(Default)]
 struct StubNode {
     logs: BTreeMap<String, Vec<Json>>,
@@ -79,8 +81,10 @@ fn extra_field<'a>(op: &'a Operation, name: &str) -> Option<&'a Value> {
         .map(|(_, value)| value)
 }
 
-/// Splits the invocations into the main phase, which lasts `seconds`, and the final phase.
+/// Splits the invocations into those of the main phase and those of the final phase. `seconds` is the length of the
+/// main phase.
 fn split_phases(history: &History, seconds: u64) -> (Vec<&Operation>, Vec<&Operation>) {
+    // The phases are separated by a recovery period of 10 s. Split in the middle of that period.
     let end = Duration::from_secs(seconds + 5);
     invocations(history).partition(|op| op.time < end)
 }
@@ -107,11 +111,13 @@ fn operation_mix_has_expected_ratios() {
         count_ops(&main, "assign"),
     );
     assert_fraction(assigns, main.len() - count_ops(&main, "crash"), 1.0 / 64.0);
-    // Sends and polls are sampled equally often, but a key accepts only 16 sends, and the 17th is discarded. On
-    // average, there are therefore 17 polls for every 16 sends.
+    // The generator samples sends and polls equally often. But a key accepts only 16 sends, so the generator discards
+    // the 17th send for each key. On average, there are therefore 17 polls for every 16 sends.
     assert_fraction(polls, sends + polls, 17.0 / 33.0);
 }
 
+/// An `assign` normally names one key. A *catch-up* `assign` also names every key with messages that no client has
+/// polled yet, and lists those keys in its `unseen` field.
 #[test]
 fn one_third_of_assign_ops_include_unpolled_keys() {
     let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 100);
@@ -142,8 +148,8 @@ fn one_third_of_assign_ops_include_unpolled_keys() {
     assert_fraction(catch_up_count, assigns.len(), 1.0 / 3.0);
 }
 
-/// The generator sometimes postpones a `send` to make room for an `assign`. If it lost the postponed `send`, the
-/// message numbers of that key would have a gap.
+/// The messages for each key are numbered consecutively. The generator sometimes postpones a `send` to make room for an
+/// `assign`. A gap in the numbers would mean that the generator forgot a postponed `send`.
 #[test]
 fn sent_messages_have_no_gaps() {
     let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 60);
@@ -167,7 +173,8 @@ fn each_client_crashes_every_30_seconds_on_average() {
     let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 300);
     let (main, _) = split_phases(&history, 300);
     let crashes: Vec<_> = main.iter().filter(|op| op.f == "crash").collect();
-    // Across all 20 clients, a crash occurs every 1.5 s on average: the gaps are uniform in [0, 3 s).
+    // Across all 20 clients, a crash occurs every 1.5 s on average, so expect about 200 crashes in 300 s. The time
+    // between crashes is uniformly distributed in [0, 3 s).
     assert!(
         (170..230).contains(&crashes.len()),
         "{} crashes",
@@ -237,6 +244,7 @@ fn every_thread_rereads_all_logs_in_final_phase() {
     }
 }
 
+/// The node withholds the last message of each key, so the clients never catch up in the final phase.
 #[test]
 fn lagging_client_polls_until_the_time_limit() {
     let mut stub = StubNode {
@@ -258,6 +266,7 @@ fn lagging_client_polls_until_the_time_limit() {
         (150..250).contains(&polls),
         "{polls} polls of 4 threads in 10 s"
     );
+    // The main phase, the recovery period and the final phase each last 10 s.
     let last = final_phase.last().expect("polls").time;
     assert!(
         last < Duration::from_secs(31) && last > Duration::from_secs(29),

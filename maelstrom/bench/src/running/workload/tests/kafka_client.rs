@@ -1,8 +1,9 @@
-//! Tests of the kafka client's read positions and commits.
+//! Tests how the client of the kafka workload tracks its read positions and commits offsets. A key's *read position* is
+//! the offset at which the next poll of that key starts.
 
 use super::*;
 
-/// Drives a single client directly, and exposes its requests.
+/// A wrapper that lets a test act as the server: the test sees the client's requests and supplies the replies.
 struct TestClient(Box<dyn Client>);
 
 impl TestClient {
@@ -18,7 +19,8 @@ impl TestClient {
         }
     }
 
-    /// Replies to a poll, and returns the commit request that follows, if any.
+    /// Replies to a poll with `msgs`, which maps each key to a list of `[offset, message]` pairs. Returns the commit
+    /// request that the client sends next, if any.
     fn reply_to_poll(&mut self, msgs: Json) -> Option<Json> {
         match self
             .0
@@ -30,6 +32,7 @@ impl TestClient {
         }
     }
 
+    /// Assigns `keys` to the client. The client then asks for their committed offsets, and receives `committed`.
     fn assign(&mut self, keys: &[&str], committed: Json) {
         let assign = Invocation::new("assign", Value::vector(keys.iter().copied()));
         let request = self.0.invoke(&assign);
@@ -77,7 +80,7 @@ fn failed_commit_does_not_roll_back_positions() {
     client.assign(&["1"], json!({}));
     client.poll();
     assert!(client.reply_to_poll(json!({ "1": [[0, 5]] })).is_some());
-    // The commit fails. The next poll still starts from the advanced position.
+    // Simulate a failed commit by not replying to it. The next poll must still start at offset 1.
     assert_eq!(client.poll(), json!({ "1": 1 }));
     assert_eq!(client.reply_to_poll(json!({})), None);
 }
@@ -85,6 +88,7 @@ fn failed_commit_does_not_roll_back_positions() {
 #[test]
 fn assign_keeps_existing_positions_and_starts_new_keys_at_zero() {
     let mut client = TestClient::new();
+    // Like Maelstrom's client, this client ignores the committed offsets (40 in this test).
     client.assign(&["1", "2"], json!({ "1": 40 }));
     client.poll();
     client.reply_to_poll(json!({ "1": [[0, 5]], "2": [[0, 5], [1, 6]] }));

@@ -1,4 +1,11 @@
-//! Tests of lin-kv: which threads perform which operations on which keys.
+//! Tests which threads of the lin-kv workload perform which operations on which keys.
+//!
+//! The client threads are divided into *groups*. Each group has two threads per node, and uses one key at a time. A
+//! thread continues as a new *process* after each timeout. Once too many processes have used a key, the group moves to
+//! a fresh key.
+//!
+//! The arguments of `settings` are the node count, the thread count and the rate. The number passed to `run` is a
+//! duration in seconds.
 
 use std::collections::BTreeSet;
 
@@ -30,6 +37,8 @@ fn concurrency_must_be_a_multiple_of_group_size() {
     }
 }
 
+/// With 2 nodes, the 12 threads form three groups of four. Threads 0 and 1, which are half of the first group, only
+/// read. All other threads choose `cas` twice as often as `write`.
 #[test]
 fn only_the_first_thread_group_performs_reads() {
     let history = run(&LinKv, settings(2, 12, 500.0), 20, reply_ok);
@@ -37,9 +46,9 @@ fn only_the_first_thread_group_performs_reads() {
     for op in invocations(&history) {
         let thread = thread_of(op, 12);
         if op.f == "read" {
-            assert!(thread < 2, "thread {thread} reads");
+            assert!(thread < 2, "thread {thread} must not read");
         } else {
-            assert!(thread >= 2, "thread {thread} writes");
+            assert!(thread >= 2, "thread {thread} must not write");
         }
         *counts.entry((thread / 4, op.f.as_ref())).or_default() += 1;
     }
@@ -113,10 +122,12 @@ fn at_most_20_processes_use_each_key() {
     let max_processes = processes.values().map(BTreeSet::len).max();
     assert!(
         max_processes >= Some(15),
-        "keys are retired at {max_processes:?} processes"
+        "the busiest key had only {max_processes:?} processes"
     );
 }
 
+/// With 13 nodes, the 52 threads form two groups of 26. Each group therefore exceeds the usual limit of 20 processes
+/// per key from the start. It must still use a key, and keep that key.
 #[test]
 fn group_larger_than_the_process_limit_does_not_hang() {
     let history = run(&LinKv, settings(13, 52, 100.0), 5, reply_ok);
@@ -142,7 +153,7 @@ fn client_encodes_requests_and_records_key_value_pairs() {
     let mut exchange = |f, value: Value, reply: Json| {
         let invocation = Invocation::new(f, Value::Vector([7.into(), value].into()));
         let Step::Call(request) = client.invoke(&invocation) else {
-            panic!("{f} makes a call");
+            panic!("expected {f} to send a request");
         };
         match client.reply(&invocation, &reply) {
             Ok(Step::Ok(value)) => (request, value.to_string()),

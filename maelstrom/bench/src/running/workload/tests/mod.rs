@@ -18,11 +18,11 @@ use crate::generator::{Next, Threads, Turn};
 use crate::history::{History, Kind, Operation, Process};
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// The latency of every call.
+/// The latency of every call. A *call* is one request to a node and its reply.
 const CALL_LATENCY: Duration = Duration::from_millis(1);
 
-/// A harness without a network. Calls go directly to the closure `node`, which receives the number of the calling
-/// thread and the request body. The closure returns the reply, or `None` to simulate a timeout.
+/// A test harness without a network. Each call goes directly to the closure `node`, which receives the index of the
+/// client thread and the request body. The closure returns the reply, or `None` to simulate a timeout.
 struct Harness<'a, N> {
     workload: &'a dyn Workload,
     settings: Settings,
@@ -30,13 +30,13 @@ struct Harness<'a, N> {
     rng: ChaCha8Rng,
     threads: Threads,
     clients: Vec<Option<Box<dyn Client>>>,
-    /// The pending completions, keyed by completion time and thread.
+    /// The completions that are not in the history yet, keyed by `(completion time, thread)`.
     pending: BTreeMap<(Duration, usize), Operation>,
     history: History,
     now: Duration,
 }
 
-/// Returns settings without workload-specific options. [`run`] adds those options, with their default values.
+/// Returns settings that have no workload-specific options yet. [`run`] fills in the workload's default options.
 fn settings(nodes: usize, concurrency: usize, rate: f64) -> Settings {
     Settings {
         concurrency,
@@ -45,7 +45,8 @@ fn settings(nodes: usize, concurrency: usize, rate: f64) -> Settings {
     }
 }
 
-/// Runs the main phase for `seconds`, then the final phase if there is one, and returns the history.
+/// Runs the workload's main phase for `seconds` seconds, followed by its final phase if it has one. Returns the
+/// history.
 fn run(
     workload: &dyn Workload,
     settings: Settings,
@@ -105,7 +106,7 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
                 .into_iter()
                 .flatten()
                 .min()
-                .expect("an end");
+                .expect("`end` is always present");
             self.complete_due_operations(generator);
         }
         while let Some((time, _)) = self.pending.keys().next() {
@@ -145,13 +146,16 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
             .insert((self.now + duration, thread), operation);
     }
 
-    /// Performs an operation, and returns its duration, outcome and value.
+    /// Makes all the calls of an operation. Returns the operation's duration, its outcome, and its result if it
+    /// succeeded.
     fn perform(
         &mut self,
         thread: usize,
         invocation: &Invocation,
     ) -> (Duration, Kind, Option<Value>) {
         let rules = self.workload.rules(&self.settings);
+        // An idempotent operation has no side effects, so a timeout counts as a failure. Any other operation may have
+        // taken effect.
         let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
             Kind::Fail
         } else {
@@ -221,7 +225,7 @@ fn thread_of(op: &Operation, concurrency: usize) -> usize {
     }
 }
 
-/// Counts the invocations of each function.
+/// Counts the invocations for each value of `:f`, such as `read` or `write`.
 fn count_by_function(history: &History) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
     for op in invocations(history) {
@@ -230,8 +234,8 @@ fn count_by_function(history: &History) -> BTreeMap<String, usize> {
     counts
 }
 
-/// Asserts that `count` is within four standard deviations of the expected number of successes in `total` trials, where
-/// each trial succeeds with `probability`.
+/// Asserts that `count / total` is close to `probability`. The tolerance is four standard deviations of the binomial
+/// distribution.
 #[track_caller]
 fn assert_fraction(count: usize, total: usize, probability: f64) {
     let (count, total) = (count as f64, total as f64);
@@ -243,10 +247,11 @@ fn assert_fraction(count: usize, total: usize, probability: f64) {
     );
 }
 
-/// The expected values come from Maelstrom.
+/// Each workload must handle errors and timeouts as it does in Maelstrom. See `Rules` for the meaning of the fields.
 #[test]
 fn error_rules_match_maelstrom() {
     let secs = |seconds| Duration::from_secs(seconds);
+    // The columns are `name`, `handles_errors`, `idempotent`, `reusable` and `timeout`.
     let expected: [(&str, bool, &[&str], bool, Duration); 10] = [
         ("broadcast", true, &["read"], false, secs(5)),
         ("echo", true, &[], false, secs(5)),

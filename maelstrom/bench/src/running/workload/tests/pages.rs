@@ -1,11 +1,11 @@
-//! Tests each workload's protocol page (its Markdown documentation) against its client. The page must list exactly the
-//! request types that the client sends, and the client must accept the example replies.
+//! Tests that each workload's documentation (its Markdown *page*) agrees with the workload's client. The page must list
+//! exactly the request types that the client sends, and the client must accept the page's example replies.
 
 use std::collections::BTreeSet;
 
 use super::*;
 
-/// Returns the example requests of a page, each with its reply.
+/// Returns the (request, reply) pairs in a page's table of examples.
 fn examples(page: &str) -> Vec<(Json, Json)> {
     let rows = page.lines().filter(|line| line.starts_with("| `{"));
     rows.map(|row| {
@@ -49,8 +49,8 @@ fn page_examples_match_client_behavior() {
             assert_eq!(reply["type"], *set_up.reply_type, "{name}");
             sent_types.insert(set_up.request["type"].to_string());
         }
-        // The stub node responds with the page's example replies. If a client rejects a reply, the operation completes
-        // as `info`.
+        // The closure acts as a node that responds with the page's example replies. If the client rejects a reply, the
+        // operation completes as `info`.
         let history = run(&*workload, settings, 20, |_, request| {
             let kind = &request["type"];
             let example = examples
@@ -63,6 +63,7 @@ fn page_examples_match_client_behavior() {
             reply["in_reply_to"] = 1.into();
             Some(reply)
         });
+        // A `crash` operation completes as `info` by design, so it does not indicate a rejected reply.
         let rejected_op = history
             .clients()
             .find(|op| op.kind == Kind::Info && op.f != "crash");
@@ -114,17 +115,18 @@ fn request_specs_match_the_page_and_describe_every_field() {
             let is_set_up = set_up
                 .as_ref()
                 .is_some_and(|set_up| set_up.request["type"] == spec.request["type"]);
+            // The test harness (`Source::Bench`) sends the setup request, and clients send all other requests.
             assert_eq!(spec.from == Source::Bench, is_set_up, "{name}");
         }
     }
 }
 
-/// A manually sent request is checked like any other, so converting it to an operation and back must yield the same
-/// request.
+/// When a user sends a request by hand, it is converted to an operation so that the checker sees it. The client then
+/// converts that operation back to a request, which must equal the original.
 #[test]
 fn manual_request_round_trips_through_operation() {
-    // These requests cannot be converted to an operation. Polls and offset requests depend on the client's earlier
-    // reads, and `executed` depends on the jobs that ran.
+    // These requests cannot be converted to an operation. The first three depend on the client's earlier reads. The
+    // `executed` request depends on which jobs have run.
     let excluded_types = [
         "poll",
         "commit_offsets",

@@ -1,11 +1,13 @@
-//! Tests reply validation: unknown fields are rejected, and lists may be null.
+//! Tests how clients validate replies. For example, a reply with an unknown field is malformed, but a reply may have
+//! `null` in place of a list.
 
 use super::*;
 
-/// Passes `reply` to a workload's client. Returns the value that the history records, or `None` if the reply is
-/// malformed.
+/// Invokes an operation on a client of `workload`, and answers the client's request with `reply`. Returns the value
+/// that the history records for the operation, or `None` if the client finds the reply malformed.
 fn parse_reply(workload: &str, invocation: &Invocation, reply: Json) -> Option<String> {
     let workload = workload_by_name(workload);
+    // One node, two client threads, and one operation per second.
     let mut client = workload.client(&settings(1, 2, 1.0));
     match client.invoke(invocation) {
         Step::Call(_) => {}
@@ -133,7 +135,7 @@ fn valid_reply_is_recorded_with_or_without_msg_id() {
     for (workload, operation, mut reply, expected) in valid_replies() {
         let recorded = parse_reply(workload, &operation, reply.clone());
         assert_eq!(recorded.as_deref(), Some(expected), "{workload}");
-        // Skip echo, because it records the whole reply, including `msg_id`.
+        // Skip the echo workload. It records the whole reply, so adding `msg_id` would change the recorded value.
         if workload != "echo" {
             reply["msg_id"] = json!(17);
             assert_eq!(

@@ -1,10 +1,11 @@
-//! Tests of the two transactional workloads.
+//! Tests of the workloads `txn-list-append` and `txn-rw-register`.
 
 use std::collections::BTreeSet;
 
 use super::*;
 
-/// Returns the micro-operations (function, key and value) of each transaction in a long run.
+/// Runs `workload` for 10 seconds and returns the transactions that it generated. Each transaction is a list of
+/// micro-operations of the form `(function, key, value)`.
 fn transactions(workload: &dyn Workload) -> Vec<Vec<(String, i64, Value)>> {
     let history = run(workload, settings(1, 4, 1000.0), 10, reply_ok);
     let parse_micro_op = |micro_op: &Value| match micro_op.as_seq() {
@@ -58,6 +59,8 @@ fn each_key_gets_at_most_16_consecutive_values() {
             assert_eq!(last_values[&key], last_value + 1);
         }
         assert_eq!(last_values.values().max(), Some(&16));
+        // A key is retired after its 16th write. Only the keys that are still in use, at most 10, may have fewer
+        // writes.
         let unfinished_keys = last_values
             .values()
             .filter(|&&last_value| last_value < 16)

@@ -1,8 +1,10 @@
 //! The txn-list-append and txn-rw-register workloads: transactions over lists and over registers.
 //!
-//! A transaction is a list of micro-operations `[f k v]`: reads, and either list appends or register writes. The node
-//! replies with the same list, with the values of the reads filled in. The history records the reply unchanged, and the
-//! checker decides whether the reply is legal.
+//! A transaction is a list of micro-operations of the form `[function, key, value]`. Each micro-operation is a read or
+//! a write. In txn-list-append, a write appends to a list. In txn-rw-register, it overwrites a register.
+//!
+//! The node's reply repeats the micro-operations and fills in the value of each read. The history records the reply
+//! unchanged, and the checker decides whether the reply is legal.
 
 mod models;
 
@@ -97,6 +99,7 @@ impl Workload for TxnListAppend {
 
     fn rules(&self, _: &Settings) -> Rules {
         Rules {
+            // A thread keeps its client after an operation with an unknown outcome.
             reusable: true,
             ..Rules::default()
         }
@@ -164,9 +167,9 @@ impl Workload for TxnRwRegister {
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis> {
         let models = parse_models(settings.options.text("consistency-models"));
         let analysis = txn::rw_register::check(history, &models);
-        // As in Maelstrom, a history without any dependencies between transactions is invalid, because the nodes
-        // returned nothing useful. This rule applies only if the settings list the nodes. If they list none, the
-        // history was recorded by another tool, and may legitimately have no dependencies.
+        // If the settings list no nodes, another tool recorded the history. Such a history may legitimately have no
+        // dependencies between transactions. In our own runs, a lack of dependencies means that the nodes returned
+        // nothing useful, so the history is invalid, as it is in Maelstrom.
         if settings.nodes.is_empty() {
             Box::new(analysis)
         } else {
@@ -175,7 +178,8 @@ impl Workload for TxnRwRegister {
     }
 }
 
-/// Converts a request such as `{"type": "txn", "txn": [["r", 3, null]]}` into an operation.
+/// Converts a request such as `{"type": "txn", "txn": [["r", 3, null]]}` into an invocation. Returns `None` if the
+/// request is not a well-formed transaction.
 fn invocation_from_request(request: &Json) -> Option<Invocation> {
     let micro_ops = request.get("txn")?.as_array()?.iter();
     let micro_ops = micro_ops.map(|micro_op| match micro_op.as_array()?.as_slice() {
@@ -186,7 +190,7 @@ fn invocation_from_request(request: &Json) -> Option<Invocation> {
     (request["type"] == "txn").then_some(Invocation::new("txn", Value::Vector(micro_ops?)))
 }
 
-/// Returns a micro-operation in the history's format.
+/// Converts a micro-operation to EDN, the format of the history.
 fn micro_op_to_edn(f: &str, key: &Json, value: &Json) -> Value {
     Value::vector([
         Value::keyword(f),
@@ -224,8 +228,8 @@ impl DataModel {
         Invocation::new("txn", Value::Vector(micro_ops.collect()))
     }
 
-    /// Returns a transaction on one key. A writing transaction reads the key first, so that the checker knows the
-    /// previous value.
+    /// Returns the transaction for a *probe*, a single read or write that a nemesis sends to test the cluster. For a
+    /// write, the transaction reads the key first, so that the checker knows the previous value.
     fn probe(self, access: Access) -> Invocation {
         match access {
             Access::Read(_) => self.invocation([access]),
@@ -233,7 +237,8 @@ impl DataModel {
         }
     }
 
-    /// Returns a main phase of random-length transactions over a pool of keys.
+    /// Returns the phases of the test. There is only a main phase, which generates transactions of random length over a
+    /// pool of keys.
     fn phases(self, settings: &Settings) -> Phases {
         let options = &settings.options;
         let mut keys = KeyPool::new(options.get("key-count"), options.get("max-writes-per-key"));

@@ -3,7 +3,7 @@
 use crate::check::txn;
 use crate::names::nearest;
 
-/// Checks that every name in the list is a known model.
+/// Checks that `text`, the option's value, lists only known consistency models.
 pub(super) fn validate_models(text: &str) -> Result<(), String> {
     for model in parse_models(text) {
         if !txn::is_model(&model) {
@@ -28,8 +28,8 @@ fn unknown_model_message(name: &str) -> String {
     )
 }
 
-/// Splits the list as Maelstrom does. A comma is a separator only if it has whitespace on both sides, so `a,b` is a
-/// single, invalid name.
+/// Splits the option's value into model names, as Maelstrom does. A comma separates names only if it has whitespace on
+/// both sides. For example, `a , b` is two names, but `a,b` is one (unknown) name.
 pub(super) fn parse_models(text: &str) -> Vec<String> {
     let mut models: Vec<String> = Vec::new();
     for part in text.trim().split(',') {

@@ -1,8 +1,8 @@
 //! The unique-ids checker. It checks that all acknowledged IDs are distinct.
 //!
 //! Two IDs are the same if they have the same value and type: 1, 1.0 and "1" are three different IDs. The results
-//! include the range of the IDs. As in Maelstrom, IDs that cannot be compared (a mix of strings and integers, or any
-//! JSON object) make the verdict unknown.
+//! include the smallest and the largest ID, so the checker must compare IDs. Some IDs cannot be compared, such as a
+//! string with an integer, or two JSON objects. As in Maelstrom, such IDs make the verdict unknown.
 
 use std::cmp::{Ordering, Reverse};
 use std::fmt;
@@ -27,7 +27,8 @@ pub struct UniqueIdsAnalysis {
     pub acknowledged_count: usize,
     /// Every ID that was received more than once, with its count. Sorted by count and then by ID, both descending.
     pub duplicated: Vec<(Value, usize)>,
-    /// The smallest and the largest ID, if there are any. The value is an error if two IDs cannot be compared.
+    /// The smallest and the largest ID. This is `Ok(None)` if there are no IDs, and `Err` if two IDs cannot be
+    /// compared.
     pub range: Result<Option<(Value, Value)>, Unordered>,
     explanation: Option<String>,
     /// For each entry of `duplicated`, the history indices of the operations that received the ID.
@@ -68,7 +69,8 @@ pub fn check(history: &History) -> UniqueIdsAnalysis {
 fn id_range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Value)>, Unordered> {
     let mut range: Option<(&Value, &Value)> = None;
     for id in ids {
-        // The first ID is compared with itself, so that a JSON object causes an error even if it is the only ID.
+        // Compare the first ID with itself. That comparison fails for a JSON object, so an object is reported even if
+        // it is the only ID.
         let (min_id, max_id) = range.unwrap_or((id, id));
         let unordered = |other: &Value| Unordered(other.clone(), id.clone());
         let versus_min = compare_ids(id, min_id).ok_or_else(|| unordered(min_id))?;
@@ -79,8 +81,8 @@ fn id_range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, V
     Ok(range.map(|(min_id, max_id)| (min_id.clone(), max_id.clone())))
 }
 
-/// Compares values as Clojure does: numbers by value regardless of type, vectors by length and then by content, and
-/// `nil` before everything. Other values of different types are not comparable.
+/// Compares two IDs as Clojure does. Numbers are compared by value, regardless of their type. Vectors are compared by
+/// length and then by content. `nil` is less than every other value. Returns `None` if the IDs cannot be compared.
 fn compare_ids(a: &Value, b: &Value) -> Option<Ordering> {
     match (a, b) {
         (Value::Nil, _) | (_, Value::Nil) => Some(b.is_nil().cmp(&a.is_nil())),
@@ -166,6 +168,7 @@ impl Analysis for UniqueIdsAnalysis {
                 return Value::map([
                     ("valid?", self.verdict().to_edn()),
                     ("error", unordered.to_string().into()),
+                    // The verdict is unknown only to match Maelstrom. This key holds the result of Eddy's own check.
                     (VALID_IN_EDDY, self.duplicated.is_empty().into()),
                 ]);
             }

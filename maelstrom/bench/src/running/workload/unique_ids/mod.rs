@@ -14,6 +14,8 @@ use crate::seed::ChaCha8Rng;
 
 pub use check::UniqueIdsAnalysis;
 
+/// The workload's only request, `generate`. Like a read, it has no arguments and its reply carries the result. The
+/// result is the field `id`, which may have any type.
 const CALLS: CallTable = CallTable(&[Call::read("generate", |reply| reply.take_any("id"))]);
 
 /// The unique-ids workload.
@@ -45,13 +47,15 @@ impl Workload for UniqueIds {
         CALLS.operation(request)
     }
 
+    /// Returns the operations that the adversary (an adaptive nemesis) performs. This workload has no reads or writes,
+    /// so the result is always one `generate`.
     fn probe(&self, _: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![Invocation::new("generate", Value::Nil)]
     }
 
     fn scale(&self) -> Scale {
-        // More than ten nodes are needed to catch IDs that are concatenated without a separator: node 1 with counter 11
-        // collides with node 11 with counter 1.
+        // Use more than ten nodes, to catch programs that concatenate a node number and a counter without a separator.
+        // For example, (node 1, counter 11) and (node 11, counter 1) both give `111`.
         Scale {
             nodes_max: 16,
             rate: 300,
@@ -71,6 +75,7 @@ impl Workload for UniqueIds {
 
     fn rules(&self, _: &Settings) -> Rules {
         Rules {
+            // A thread keeps its client after an operation whose outcome is unknown.
             reusable: true,
             ..Rules::default()
         }

@@ -1,9 +1,11 @@
 //! Gives each node its own clock, which advances independently of the others.
 //!
 //! In the asynchronous model, a node cannot assume anything about the speed of another node's clock. Each node
-//! therefore runs on its own host, where time advances only when the schedule (the order of events being explored)
-//! contains a timeout for that node. If the nodes depend on clock rates, as with leases, they all share one host and
-//! one clock instead.
+//! therefore runs on its own simulated host, and each host has its own clock. The search explores *schedules*, which
+//! are possible orders of events. A node's clock advances only when the schedule contains a timeout for that node.
+//!
+//! Some algorithms, such as leases, depend on clock rates. For those algorithms, all nodes share one host and one
+//! clock.
 
 use std::time::Duration;
 
@@ -12,17 +14,19 @@ use anyhow::Result;
 use crate::host::{Event, Host, NodeFactory, SimulatedHost};
 use crate::seed::Seed;
 
-/// The time slice by which each clock advances, round-robin, while the nodes run freely (without a schedule).
+/// How far each clock advances per turn while the nodes run freely, that is, without a schedule. The clocks take turns
+/// in round-robin order.
 const TIME_SLICE: Duration = Duration::from_millis(20);
 
 /// The nodes of a run and their clocks.
 pub(super) struct Clocks {
     /// One host for each clock.
     hosts: Vec<SimulatedHost>,
-    /// Whether each host may have pending work.
+    /// For each host, whether it may have work to do at its current time. Such a host is *busy*.
     is_busy: Vec<bool>,
     /// How much further each host's clock must advance to finish the current slice.
     remaining_time: Vec<Duration>,
+    /// Whether all nodes share one clock.
     is_shared: bool,
 }
 
@@ -65,7 +69,8 @@ impl Clocks {
         (&mut self.hosts[clock], local_index)
     }
 
-    /// Runs all nodes until they are idle or one of them produces output. No time passes.
+    /// Runs the nodes without advancing any clock. Returns the first output event of any node, or `None` once all nodes
+    /// are idle.
     pub(super) fn run_until_idle(&mut self) -> Result<Option<Event>> {
         for clock in 0..self.hosts.len() {
             if !self.is_busy[clock] {
@@ -81,7 +86,8 @@ impl Clocks {
         Ok(None)
     }
 
-    /// Advances one clock until a node produces output or `limit` has elapsed. Returns the elapsed time and the output.
+    /// Advances one clock until a node produces output or `limit` has elapsed. Returns the elapsed time and the output
+    /// event, if any.
     pub(super) fn advance(
         &mut self,
         clock: usize,
@@ -99,8 +105,8 @@ impl Clocks {
         Ok((elapsed, event))
     }
 
-    /// Advances all clocks round-robin until a node produces output or `limit` has elapsed. Returns the elapsed time
-    /// and the output.
+    /// Advances all clocks in turns until a node produces output or `limit` has elapsed. Returns the elapsed time and
+    /// the output event, if any.
     pub(super) fn run_freely(&mut self, limit: Duration) -> Result<(Duration, Option<Event>)> {
         let mut total_elapsed = Duration::ZERO;
         loop {
@@ -125,7 +131,7 @@ impl Clocks {
         }
     }
 
-    /// Translates the node index in an event from the host's numbering to the cluster's.
+    /// Converts the node index in `event` from an index on its host to an index in the cluster.
     fn to_cluster_index(&self, clock: usize, mut event: Event) -> Event {
         if let Event::Line { node, .. } | Event::Exited { node, .. } = &mut event
             && !self.is_shared

@@ -1,7 +1,7 @@
-//! Shrinks a failing schedule, and describes the result step by step.
+//! Shrinks (minimizes) a failing schedule, and describes the shrunk schedule step by step.
 //!
-//! A schedule is a sequence of steps, such as delivering a message or invoking an operation. The scenario is the body
-//! of the test, which panics if the schedule fails.
+//! A *schedule* is a sequence of steps, such as delivering a message or invoking an operation. A *scenario* is the body
+//! of a test. It receives an `Order`, which is a handle to the schedule to run, and it panics if the run fails.
 
 use std::any::Any;
 
@@ -19,7 +19,8 @@ use serde_json::Value as Json;
 
 use super::races::causally_grouped;
 
-/// The maximum number of rounds of delta debugging. One round may enable further reductions in the next.
+/// The maximum number of rounds of delta debugging. Removing steps in one round may allow the next round to remove
+/// more.
 const ROUNDS_MAX: usize = 4;
 
 /// The maximum number of characters that are shown per message.
@@ -31,8 +32,9 @@ struct FailedAttempt {
     steps: Vec<Step>,
 }
 
-/// Shrinks a failing schedule, replays and stores the result, and returns a report on it. `passed_count` is the
-/// number of schedules that passed earlier.
+/// Shrinks a failing schedule, runs the shrunk schedule, saves that run, and returns a description of the failure.
+/// `passed_count` is the number of schedules that passed before this schedule failed. `reporter` supplies the command
+/// that replays the test.
 pub(super) fn shrink_and_report(
     scope: &Scope,
     (steps, panic): (Vec<Step>, Box<dyn Any + Send>),
@@ -44,10 +46,12 @@ pub(super) fn shrink_and_report(
     let order = Order::new(scope, Strategy::fixed(best_steps.clone()), None);
     try_schedule(&order, scenario);
     if let Some(trace) = order.0.trace.take() {
+        // For readability, move each step next to the step that enabled it.
         best_steps = causally_grouped(&trace.executed_steps);
     }
     let replay_command =
         reporter.replay_command_with_env(&format!("EDDY_SCHEDULE={}", to_text(&best_steps)));
+    // Passing a replay command causes this run to be saved.
     let order = Order::new(
         scope,
         Strategy::fixed(best_steps),
@@ -109,9 +113,10 @@ pub(super) fn shrink_schedule(
     reverse_steps(best_steps)
 }
 
-/// Runs the scenario with one schedule. Returns the failure if the scenario panics.
+/// Runs the scenario with one schedule. Returns the failed attempt if the scenario panics, and `None` otherwise.
 fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttempt> {
     let outcome = catch_panic_quietly(|| scenario(order));
+    // Discard the statistics that this run recorded.
     crate::simulation::tally::take_record();
     let steps = order.0.trace.borrow().as_ref().map(Trace::steps)?;
     let check_result = order.0.check_result.take()?;
@@ -157,6 +162,7 @@ fn describe_step(step: Step, content: &str, nodes: usize) -> String {
     match step {
         Step::Invoke(thread) => format!("client {thread} → {}:", endpoint_name(thread % nodes)),
         Step::Deliver(packet) => describe_message(packet),
+        // A copy of the message is delivered, and the original stays in flight.
         Step::Copy(packet) => format!("{} (which arrives again later)", describe_message(packet)),
         Step::Drop(packet) => format!("{} is lost", describe_message(packet)),
         Step::Timeout(node) => format!(
@@ -186,8 +192,8 @@ fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     text
 }
 
-/// Describes a message body without `msg_id` and `in_reply_to`, as in `vote {"term":3}`. `content` holds the sender's
-/// index, a space, and the body.
+/// Formats a message body, for example as `vote {"term":3}`. Omits `msg_id` and `in_reply_to`. `content` consists of
+/// the sender's index, a space, and the JSON body.
 fn describe_body(content: &str) -> String {
     let body = content.split_once(' ').map_or("", |(_, body)| body);
     let text = match serde_json::from_str::<serde_json::Map<String, Json>>(body) {

@@ -1,8 +1,11 @@
-//! The host that executes a schedule, which is a sequence of steps such as message deliveries, timeouts and crashes.
-//! Whenever all nodes are idle, the host chooses the next step.
+//! A host that executes a schedule. A *host* runs the nodes on behalf of the *runner*, which drives the test. A
+//! *schedule* is a sequence of steps, such as message deliveries, timeouts and crashes. Whenever all nodes are idle,
+//! this host chooses the next step. The runner uses it like any other host.
 //!
-//! To the runner, this is an ordinary host. A step includes its immediate consequences: the node runs until it is idle,
-//! and clients receive their replies. Messages between servers stay in flight until a step delivers them.
+//! A step includes its immediate consequences: the affected node runs until it is idle, and clients receive their
+//! replies. Messages between nodes stay in flight until a step delivers them.
+//!
+//! Before the first step and after the last one, the nodes may *run freely*, that is, without a schedule.
 
 use std::time::Duration;
 
@@ -16,16 +19,15 @@ use crate::host::{Event, Host};
 use crate::net::InFlight;
 use crate::simulation::script::Script;
 
-/// The time that one step takes on the clients' clock, which by default is separate from the nodes' clocks. This
-/// duration gives the entries of the history distinct timestamps.
+/// How far each step advances the clients' clock, so that the entries of the history get distinct timestamps. By
+/// default, the clients' clock is separate from the nodes' clocks.
 const STEP_DURATION: Duration = Duration::from_millis(1);
 
-/// The maximum time that passes at a node in one step. A node that sends nothing for this long is assumed to be waiting
-/// for messages.
+/// The maximum amount by which a timeout step advances a node's clock. A node that sends nothing for this long is
+/// assumed to be waiting for messages.
 const TIMEOUT_MAX: Duration = Duration::from_secs(10);
 
-/// The maximum time that nodes may run freely (without a schedule) and produce no event. After this time, the run is
-/// considered stuck.
+/// If the nodes run freely for this long without producing an event, the run is considered stuck.
 const FREE_RUN_MAX: Duration = Duration::from_secs(3600);
 
 /// The maximum number of steps in a schedule.
@@ -35,16 +37,19 @@ const STEPS_MAX: usize = 400;
 pub(super) struct ScheduledHost {
     clocks: Clocks,
     now: Duration,
-    /// How long the nodes run freely before the first step.
+    /// The duration of the warm-up, in which the nodes run freely before the first step.
     warm_up: Duration,
-    /// The earliest time at which the warm-up ends, or `None` until the nodes have been set up.
+    /// The earliest time at which the warm-up can end and the steps can begin. It is `None` until the nodes have been
+    /// set up.
     steps_begin_at: Option<Duration>,
     is_warmed_up: bool,
     /// Whether the nodes run freely after the last step.
     runs_after_last_step: bool,
     strategy: Strategy,
+    /// The index of the next step in `strategy.prefix`, the fixed list of steps with which the schedule begins.
     next_prefix_index: usize,
-    /// The sleep set: steps that need not be taken now, because another schedule covers them.
+    /// The sleep set of partial-order reduction: the steps that need not be taken now, because an equivalent schedule
+    /// is explored separately. Each `Effect` holds a step and what that step affected.
     sleep_set: Vec<Effect>,
     tracker: StepTracker,
     /// How the schedule ended, or `None` while it is running.
@@ -52,6 +57,8 @@ pub(super) struct ScheduledHost {
 }
 
 impl ScheduledHost {
+    /// Creates the host. `script` lists the operations of each client thread, and `in_flight` holds the undelivered
+    /// messages.
     pub(super) fn new(
         clocks: Clocks,
         node_count: usize,
@@ -59,6 +66,7 @@ impl ScheduledHost {
         mut strategy: Strategy,
         (warm_up, runs_after_last_step): (Duration, bool),
     ) -> ScheduledHost {
+        // From now on, operations and messages wait until this host releases them.
         script.enable_manual_release();
         in_flight.hold_new(true);
         if let Continuation::Sample(sampler) = &mut strategy.continuation {
@@ -93,6 +101,8 @@ impl ScheduledHost {
     /// advances only when no message is in flight.
     fn run_freely(&mut self, until: Option<Duration>) -> Result<Event> {
         if self.tracker.in_flight.deliver_first() {
+            // Return to the runner so that it processes the delivery. This host returns `TimeReached` whenever it has
+            // no other event to report.
             return Ok(Event::TimeReached);
         }
         let limit = until.map_or(FREE_RUN_MAX, |until| until.saturating_sub(self.now));
@@ -104,8 +114,8 @@ impl ScheduledHost {
         }
     }
 
-    /// Returns whether the nodes are still running freely before the first step. The warm-up ends when its time has
-    /// elapsed and no message is in flight.
+    /// Ends the warm-up if its time has elapsed and no message is in flight. Returns whether the warm-up is still in
+    /// progress.
     fn is_warming_up(&mut self) -> bool {
         if !self.is_warmed_up && self.tracker.script.has_started() {
             let warm_up_end = *self.steps_begin_at.get_or_insert(self.now + self.warm_up);
@@ -162,7 +172,7 @@ impl ScheduledHost {
         }
     }
 
-    /// Starts a step. The runner and the nodes then carry out the rest of it.
+    /// Starts a step. The runner and the nodes complete the step after this method returns.
     fn start_step(&mut self, step: Step) -> Result<Event> {
         let message_number = self.tracker.open_step(step, self.clocks.is_shared());
         self.now += STEP_DURATION;
@@ -180,8 +190,8 @@ impl ScheduledHost {
             (Step::Crash(node), _) => return Ok(Event::Crash { node }),
             (Step::Timeout(clock), _) => {
                 let (elapsed, event) = self.clocks.advance(clock, TIMEOUT_MAX)?;
-                // Advance the clients' clock only if it is shared with the nodes. Otherwise the clients keep waiting
-                // for their replies.
+                // If the clients share the nodes' clock, this time has passed for them too. Otherwise, the clients'
+                // clock stands still, so their requests do not time out.
                 if self.clocks.is_shared() {
                     self.now += elapsed;
                 }
@@ -199,7 +209,7 @@ impl ScheduledHost {
         Ok(Event::TimeReached)
     }
 
-    /// Aborts a run whose verdict is not needed.
+    /// Aborts the run, because checking the rest of this schedule would be pointless. `end` is the reason.
     fn abort_run(&mut self, end: EndReason) -> Result<Event> {
         self.end = Some(end);
         bail!("the rest of this schedule is not needed")

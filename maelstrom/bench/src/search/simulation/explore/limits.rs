@@ -1,7 +1,7 @@
-//! Limits on the optional steps of a schedule: crashes, timeouts, and lost or duplicated messages.
+//! Limits how many faults an exhaustive search injects into each schedule.
 //!
-//! A schedule is a sequence of steps. Its other steps deliver messages and invoke operations. A step is *enabled* if it
-//! can happen next.
+//! A *schedule* is a sequence of steps. Ordinary steps deliver messages and invoke operations. *Optional* steps are
+//! faults: crashes, timeouts, and lost or duplicated messages. A step is *enabled* if it can happen next.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use super::step::{Location, PacketId, Step};
 use super::trace::{EndReason, Trace};
 
-/// The maximum number of optional steps of each kind, together with the cluster size and the search options.
+/// The cluster size, the maximum number of optional steps of each kind per schedule, and the search options.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Limits {
     pub(super) nodes: usize,
@@ -17,21 +17,23 @@ pub(super) struct Limits {
     pub(super) timeouts: usize,
     pub(super) losses: usize,
     pub(super) duplicates: usize,
+    /// Whether all nodes share one clock, so that a timeout advances the time on every node.
     pub(super) has_shared_clock: bool,
-    /// Whether partial-order reduction is enabled. It skips schedules that no node or client can distinguish.
+    /// Whether the search uses partial-order reduction, which skips a schedule if no node or client could distinguish
+    /// it from an explored schedule.
     pub(super) uses_reduction: bool,
-    /// The number of initial steps that are explored without partial-order reduction. This lets each shard (one
-    /// machine's part of the search) enumerate the same prefixes without coordination.
+    /// The number of initial steps that are explored without partial-order reduction. When the search is split across
+    /// machines, this lets every machine enumerate the same schedule prefixes without coordination.
     pub(super) unreduced_steps: usize,
 }
 
-/// The states in which a node is waiting only for messages, each identified by a hash of the node's past events. A
-/// timeout in such a state has no effect.
+/// The known *idle* states. A node is idle if it is only waiting for messages, so that a timeout has no effect. Each
+/// state is stored as a pair of a `Location`, which identifies the node, and a hash of the node's past events.
 #[derive(Default)]
 pub(super) struct IdleStates(Mutex<BTreeSet<(Location, u64)>>);
 
 impl IdleStates {
-    /// Records the state before the last step of `trace`. That step must be a timeout that had no effect.
+    /// Marks the state before the last step of `trace` as idle. That step must be a timeout that had no effect.
     pub(super) fn record(&self, trace: &Trace) {
         let last_step = trace
             .executed_steps
@@ -52,16 +54,17 @@ impl IdleStates {
 }
 
 impl Limits {
-    /// Returns whether all enabled steps are explored in the state reached after `depth` steps.
+    /// Returns whether the search must try every enabled step in the state after `depth` steps.
     pub(super) fn explores_all_steps(&self, depth: usize) -> bool {
         !self.uses_reduction || depth < self.unreduced_steps
     }
 
-    /// Returns the alternative next steps to explore from the state reached after `depth` steps. Module `races` finds
-    /// further alternatives, which reverse the order of two dependent steps.
+    /// Returns the alternative steps that the search should try in the state after the first `depth` steps of `trace`.
+    /// The `races` module adds further alternatives, which swap two steps whose order matters.
     ///
-    /// An optional step at a node is tried before each other step at that node, and at the end of the schedule. Other
-    /// positions need not be tried, because the optional step would commute with the step that follows it.
+    /// An optional step at a node is tried in two kinds of position: directly before any step at the same node, and at
+    /// the end of the schedule. In any other position, the optional step would commute with the next step, so trying it
+    /// there would find nothing new.
     pub(super) fn branches(
         &self,
         trace: &Trace,
@@ -72,8 +75,9 @@ impl Limits {
         let explores_all_steps = self.explores_all_steps(depth);
         let next_steps: Vec<Step> = match trace.executed_steps.get(depth) {
             Some(executed_step) if !explores_all_steps => vec![executed_step.effect.step],
-            // Consider every enabled step. If this schedule was abandoned here, other schedules continue from here with
-            // each of those steps.
+            // Consider every enabled step, either because this depth has no reduction or because the trace ends here. A
+            // trace can end early because the search abandoned it. Other schedules then continue from this state with
+            // each enabled step.
             _ => enabled_steps.to_vec(),
         };
         let is_complete =
@@ -129,6 +133,7 @@ impl Limits {
         nodes: &[usize],
         idle_states: &IdleStates,
     ) -> Vec<Step> {
+        // A shared clock has only one timeout step, which has index 0.
         if self.has_shared_clock {
             let is_idle = idle_states.contains(Location::Everywhere, trace.states[depth]);
             return Vec::from_iter((!is_idle).then_some(Step::Timeout(0)));

@@ -1,10 +1,13 @@
 //! Exhaustive search: runs every schedule of a small cluster.
 //!
-//! Random seeds find most bugs, but miss those that need one particular order of a few events. If a cluster is small
-//! and its clients send few requests, all orders can be tried. [`explore`] calls a scenario once for each schedule in a
-//! [`Scope`]. A schedule determines which message arrives next and when each operation begins. It can also contain a
-//! bounded number of crashes, timeouts, and lost or duplicated messages at any point. The nodes, the network and the
-//! checkers are the same as in any simulation, but the scheduling decisions are enumerated instead of sampled.
+//! Random seeds find most bugs, but they miss bugs that need one particular order of a few events. If a cluster is
+//! small and its clients send few requests, all orders can be tried. Each order of events is called a *schedule*. A
+//! schedule determines which message arrives next and when each operation begins. It can also contain crashes,
+//! timeouts, and lost or duplicated messages. A [`Scope`] limits the number of these faults.
+//!
+//! A *scenario* is a closure that runs one simulation. [`explore`] calls a scenario once for each schedule in the
+//! scope. The nodes, the network and the checkers are the same as in any simulation, but the scheduling decisions are
+//! enumerated instead of sampled.
 //!
 //! ```
 //! use eddy_bench::simulation::Load;
@@ -46,13 +49,12 @@
 //! assert!(explored.is_exhausted());
 //! ```
 //!
-//! Schedules that no node or client can distinguish are tried only once. For example, deliveries to different nodes
-//! commute.
+//! If no node or client can tell two schedules apart, only one of them is run. For example, the order of two deliveries
+//! to different nodes does not matter.
 //!
-//! Three things are the same in every schedule. First, a node runs until it is idle before anything else happens.
-//! Second, client requests and replies arrive immediately. This makes operations as short as possible, and shorter
-//! operations only make the checkers stricter. Third, services such as `seq-kv` sample the staleness of their replies
-//! from a fixed seed.
+//! Three aspects of a run are fixed. First, a node runs until it is idle before anything else happens. Second, client
+//! requests and replies arrive immediately. Operations are then as short as possible and overlap less, which makes
+//! anomalies easier to detect. Third, services such as `seq-kv` use a fixed seed to decide how stale their replies are.
 
 mod clocks;
 mod failure;
@@ -90,11 +92,12 @@ use trace::{EndReason, Strategy, Trace};
 pub use sampler::Sampling;
 pub use search::{explore, sample};
 
-/// The default number of schedules after which a search gives up. The scope or `EDDY_SCHEDULES` can override it.
+/// The default number of schedules after which a search gives up. `Scope::schedules_max` and the environment variable
+/// `EDDY_SCHEDULES` override it.
 const SCHEDULES_MAX: u64 = 100_000;
 
-/// The bounds of a search. A scope defines the faults that a schedule may contain. Messages and operations are always
-/// reordered.
+/// The bounds of a search. A scope defines the faults that a schedule may contain. In every scope, the search tries all
+/// orders of messages and operations.
 #[derive(Clone, Debug)]
 pub struct Scope {
     limits: Limits,
@@ -106,13 +109,14 @@ pub struct Scope {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Explored {
-    /// The number of distinct schedules, as observed by nodes and clients.
+    /// The number of distinct schedules that were run. Two schedules are distinct if some node or client can tell them
+    /// apart.
     pub schedules: u64,
     /// The number of runs, including those that turned out to be redundant and were aborted.
     pub runs: u64,
     /// The number of schedules that were still queued when the search gave up, or 0 if the search was exhaustive.
     pub open: u64,
-    /// The number of schedules that were aborted because they reached the step limit.
+    /// The number of schedules that were aborted because they reached the maximum number of events per schedule.
     pub endless: u64,
 }
 
@@ -135,45 +139,48 @@ impl Scope {
         }
     }
 
-    /// Allows up to `max_count` crashes per schedule, at any point. A crashed node restarts immediately, and then
-    /// receives the messages that were in flight to it.
+    /// Allows up to `max_count` crashes per schedule. A crash can occur at any point. A crashed node restarts
+    /// immediately, and then receives the messages that were in flight to it.
     pub fn crashes(mut self, max_count: usize) -> Scope {
         self.limits.crashes = max_count;
         self
     }
 
-    /// Allows up to `max_count` timeouts per schedule, at any point. In a timeout, time passes at one node until that
-    /// node sends something. Without timeouts, no timer ever fires.
+    /// Allows up to `max_count` timeouts per schedule. A timeout can occur at any point. During a timeout, one node's
+    /// clock advances and its timers fire, until the node sends a message. If a scope allows no timeouts, no timer ever
+    /// fires.
     pub fn timeouts(mut self, max_count: usize) -> Scope {
         self.limits.timeouts = max_count;
         self
     }
 
-    /// Allows up to `max_count` messages between nodes to be lost per schedule.
+    /// Allows each schedule to lose up to `max_count` of the messages between nodes.
     pub fn losses(mut self, max_count: usize) -> Scope {
         self.limits.losses = max_count;
         self
     }
 
-    /// Allows up to `max_count` messages between nodes to be delivered twice per schedule.
+    /// Allows each schedule to duplicate up to `max_count` of the messages between nodes.
     pub fn duplicates(mut self, max_count: usize) -> Scope {
         self.limits.duplicates = max_count;
         self
     }
 
-    /// Makes all nodes and clients share one clock. Use this for nodes that depend on clock rates, as with leases. By
-    /// default, a timeout at one node does not advance any other clock.
+    /// Makes all nodes and clients share one clock. Use this if the nodes assume that their clocks run at similar
+    /// rates, for example because they use leases. By default, a timeout at one node does not advance any other clock.
     pub fn shared_clock(mut self) -> Scope {
         self.limits.has_shared_clock = true;
         self
     }
 
-    /// Lets the nodes run without a schedule for this long before the first operation, for example to elect a leader.
+    /// Sets how long the nodes run freely before the schedule and the first operation begin. The nodes can use this
+    /// time to elect a leader, for example.
     pub fn warm_up(self, warm_up: Duration) -> Scope {
         Scope { warm_up, ..self }
     }
 
-    /// Sets the number of schedules after which the search gives up. `EDDY_SCHEDULES` overrides it.
+    /// Sets the number of schedules after which the search gives up. The environment variable `EDDY_SCHEDULES`
+    /// overrides this number.
     pub fn schedules_max(self, schedules_max: u64) -> Scope {
         Scope {
             schedules_max,
@@ -197,7 +204,7 @@ impl Explored {
         self.open == 0 && self.endless == 0
     }
 
-    /// Panics unless every schedule in the scope was run. The panic message shows how far the search got.
+    /// Asserts that every schedule in the scope was run to completion. The panic message shows how far the search got.
     pub fn assert_exhausted(&self) {
         assert!(self.is_exhausted(), "the scope is too large: {self}");
     }
@@ -215,19 +222,20 @@ impl fmt::Display for Explored {
     }
 }
 
-/// A handle to one schedule, that is, one order of events. The search passes it to the scenario.
+/// A handle to one schedule (one order of events). The search passes this handle to the scenario.
 #[derive(Clone)]
 pub struct Order(Rc<OrderState>);
 
 struct OrderState {
     scope: Scope,
+    /// How the schedule chooses its steps. `run_schedule` takes this value, and leaves `None`.
     strategy: RefCell<Option<Strategy>>,
-    /// The command that replays the run. If this is set, the run is stored for a report.
+    /// The command that replays the run. If it is `Some`, the run is saved, so that the user can view a report of it.
     replay_command: Option<String>,
     trace: RefCell<Option<Trace>>,
     /// The result of checking the run, or `None` until the run has been checked.
     check_result: RefCell<Option<CheckResult>>,
-    /// A message on how to view the stored run.
+    /// A message that tells the user how to view the saved run.
     report_hint: RefCell<Option<String>>,
 }
 
@@ -235,22 +243,25 @@ struct OrderState {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct CheckResult {
     verdict: Verdict,
-    /// The anomalies that the workload's checker found.
+    /// The names of the anomalies that the workload's checker found.
     failures: BTreeSet<String>,
 }
 
 impl CheckResult {
-    /// Returns whether both runs fail in the same way. This compares the verdicts as well as the anomalies. Otherwise
-    /// an empty run, whose verdict is unknown, could pass for a smaller example of the failure.
+    /// Returns whether this run fails in the same way as `other`. The search uses this test when it shrinks a failing
+    /// schedule. Both the anomalies and the verdicts must match. If only the anomalies were compared, an empty run
+    /// (whose verdict is unknown) could be mistaken for a smaller example of the failure.
     fn fails_like(&self, other: &CheckResult) -> bool {
-        // Exhaustive search does not determine which faults caused a failure, so both sets of causes are empty.
+        // `is_same_failure` also compares the faults that caused each failure. Exhaustive search does not determine
+        // those faults, so pass an empty set for each run.
         let faults = BTreeSet::new();
         self.verdict == other.verdict
             && super::is_same_failure([&self.failures, &other.failures], [&faults, &faults])
     }
 }
 
-/// The panic payload that unwinds out of the scenario when a run does not need to be checked.
+/// The panic payload that the search uses to exit the scenario early. This happens when a schedule is cut short, for
+/// example because it is redundant.
 struct RunAbandoned;
 
 impl Order {
@@ -265,8 +276,8 @@ impl Order {
         }))
     }
 
-    /// Returns a simulation that follows this schedule. The caller must add nodes, and must run it with a load that has
-    /// [scripted clients](Load::client).
+    /// Returns a simulation that follows this schedule. The caller must add nodes, and must run the simulation with a
+    /// load that has [scripted clients](Load::client).
     pub fn simulation(&self) -> Simulation {
         Simulation {
             order: Some(self.clone()),

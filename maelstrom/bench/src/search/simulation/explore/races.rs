@@ -2,10 +2,11 @@
 //! delivery of a message.
 //!
 //! Two steps race if their order can affect the outcome and no causal chain forces that order. For each race, the
-//! search must also try the reverse order, starting from the state before the earlier step. The choice of the step to
-//! take from that state is based on Flanagan and Godefroid ("Dynamic partial-order reduction for model checking
-//! software", 2005) and on the source sets of Abdulla, Aronis, Jonsson and Sagonas ("Optimal dynamic partial order
-//! reduction", 2014).
+//! search must also try the reverse order, starting from the state before the earlier step.
+//!
+//! To choose the first step of the reversed order, this module follows two papers. One is by Flanagan and Godefroid
+//! ("Dynamic partial-order reduction for model checking software", 2005). The other, which introduces source sets, is
+//! by Abdulla, Aronis, Jonsson and Sagonas ("Optimal dynamic partial order reduction", 2014).
 
 use super::step::{Effect, Step};
 
@@ -13,20 +14,21 @@ use super::step::{Effect, Step};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ExecutedStep {
     pub(super) effect: Effect,
-    /// The index of the step that enabled this one, either by sending its message or by completing the client's
-    /// previous operation.
+    /// The index of the step that made this step possible, if any. For a delivery, that is the step that sent the
+    /// message. For an invocation, it is the step that completed the client's previous operation.
     pub(super) enabled_by: Option<usize>,
-    /// A hash of all earlier events at this step's location, such as the receiving node.
+    /// A hash of all earlier events at this step's location. For example, the location of a delivery is the receiving
+    /// node.
     pub(super) local_state: u64,
 }
 
 /// The reversal of a race, which the search must also try.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Reversal {
-    /// The length of the prefix that stays unchanged.
+    /// The number of steps at the start of the run that stay unchanged.
     pub(super) prefix_len: usize,
-    /// The steps that can come first after the prefix (the "initials" of Abdulla et al.). Exploring one of them is
-    /// enough, and the first in the list can always be taken.
+    /// The steps that can come first after the prefix (the "initials" of Abdulla et al.). The search needs to explore
+    /// only one of these steps. The first step in the list is always enabled after the prefix.
     pub(super) initials: Vec<Step>,
 }
 
@@ -51,13 +53,15 @@ impl Predecessors {
     }
 }
 
-/// Returns the happens-before predecessors of each step of a run, and the pairs of steps that race.
+/// Returns the happens-before predecessors of each step, and the races. A race is an `(earlier, later)` pair of step
+/// indices.
 fn happens_before(run: &[ExecutedStep]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
     let mut predecessors: Vec<Predecessors> = Vec::with_capacity(run.len());
     let mut races = Vec::new();
     for (later, executed_step) in run.iter().enumerate() {
         let mut step_predecessors = Predecessors::new(run.len());
-        // Iterate backward, so that a transitive predecessor is not counted as a race.
+        // Two steps do not race if a chain of other steps already orders them. Iterating backward finds such a chain
+        // before it reaches the earlier step.
         for earlier in (0..later).rev() {
             if step_predecessors.contains(earlier) {
                 continue;
@@ -113,9 +117,10 @@ pub(super) fn causally_grouped(run: &[ExecutedStep]) -> Vec<Step> {
     steps
 }
 
-/// Returns the steps that can come first in a schedule in which `later` precedes `earlier`. The candidates are `later`
-/// and the steps between the two that do not depend on `earlier`. A candidate qualifies if no other candidate must
-/// precede it.
+/// Returns the steps that can come first in a schedule in which `later` precedes `earlier`.
+///
+/// The step `later` is a candidate. So is each step between `earlier` and `later` that does not depend on `earlier`. A
+/// candidate can come first if no other candidate must precede it.
 fn initials(
     run: &[ExecutedStep],
     predecessors: &[Predecessors],
@@ -136,8 +141,8 @@ fn initials(
         }
         independent_steps.push(step);
     }
-    // Conservatively assume that the later step completes an operation. It may do so after the reordering, even if it
-    // did not in this run.
+    // After the reordering, the later step may complete a client operation even though it did not in this run. To be
+    // safe, assume that it does, which can only add dependencies.
     let later_effect = Effect {
         completes_operation: true,
         ..run[later].effect
@@ -156,7 +161,8 @@ mod tests {
     use super::super::step::{Location, PacketId, to_text};
     use super::*;
 
-    /// Returns a step that delivers a message to `node`. The message was sent in step `enabled_by`.
+    /// Returns a step that delivers message number `nth` from node 9 to `node`. The message was sent in step
+    /// `enabled_by`. The step's text form is `d9-<node>.<nth>`.
     fn arrival(node: usize, nth: usize, enabled_by: Option<usize>) -> ExecutedStep {
         let packet = PacketId {
             src: 9,
@@ -174,6 +180,7 @@ mod tests {
         }
     }
 
+    /// Returns the prefix length and the initials (as text) of each reversal.
     fn race_reversals(run: &[ExecutedStep]) -> Vec<(usize, Vec<String>)> {
         let to_strings = |steps: &[Step]| steps.iter().map(Step::to_string).collect();
         let race_reversals = reversals(run).into_iter();
@@ -194,7 +201,7 @@ mod tests {
     fn arrivals_at_one_node_race_unless_causally_ordered() {
         let run = [arrival(0, 0, None), arrival(0, 1, None)];
         assert_eq!(race_reversals(&run), [(0, vec!["d9-0.1".to_owned()])]);
-        // The second message to node 0 replies to a message that was sent in the first step.
+        // Each step here sends the message of the next step, so the two arrivals at node 0 are causally ordered.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, Some(0)),
@@ -205,7 +212,7 @@ mod tests {
 
     #[test]
     fn causal_grouping_puts_each_reply_after_its_request() {
-        // Two requests, and then both replies.
+        // Two requests arrive, and then their two replies.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, None),
@@ -220,7 +227,8 @@ mod tests {
 
     #[test]
     fn reversal_starts_with_the_enabling_step() {
-        // The last message was sent when node 1 received its message.
+        // The two arrivals at node 0 race. Node 1 sends the second of those messages, so the reversal must start with
+        // the arrival at node 1.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, None),
@@ -234,6 +242,7 @@ mod tests {
         let mut completion = arrival(0, 0, None);
         completion.effect.completes_operation = true;
         let mut invocation = arrival(1, 0, None);
+        // The text form of this step is `b1`: client 1 begins an operation.
         invocation.effect.step = Step::Invoke(1);
         assert_eq!(
             race_reversals(&[completion, invocation]),

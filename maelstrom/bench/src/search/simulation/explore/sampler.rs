@@ -1,7 +1,8 @@
 //! Samples random schedules, for use when there are too many schedules to search exhaustively.
 //!
 //! A schedule is a sequence of steps, such as delivering a message or invoking an operation. A step is *enabled* if it
-//! can happen next. Crashes, timeouts, losses and duplications are *optional* steps, and each kind has a limit.
+//! can happen next. Crashes, timeouts, message losses and message duplications are *optional* steps. A schedule may
+//! contain only a limited number of optional steps of each kind.
 
 use std::collections::BTreeMap;
 
@@ -18,24 +19,27 @@ use crate::seed::{ChaCha8Rng, Seed};
 pub enum Sampling {
     /// Chooses each enabled step with equal probability.
     Uniform,
-    /// Assigns priorities to causal chains, in which each step enables the next one. At a few random points, the chain
-    /// that would run next drops to the lowest priority. Most bugs need only a few such points. See Ozkan et al.,
-    /// "Randomized testing of distributed systems with probabilistic guarantees" (2018), which builds on PCT by
-    /// Burckhardt et al. (2010).
+    /// Groups the steps into *causal chains*, in which each step enables the next one. Each chain gets a random
+    /// priority, and the chain with the highest priority runs. At a few random points in the schedule, called *change
+    /// points*, that chain is demoted to the lowest priority. A few change points are enough to expose most bugs.
+    ///
+    /// See Ozkan et al., "Randomized testing of distributed systems with probabilistic guarantees" (2018), which builds
+    /// on probabilistic concurrency testing (Burckhardt et al., 2010).
     Priorities,
-    /// Assigns each step a random priority, which is resampled whenever another step happens at the same node. This is
-    /// partial order sampling (Yuan, Yang and Gu, 2018).
+    /// Gives each step a random priority, and chooses the step with the highest priority. A waiting step gets a new
+    /// priority whenever another step happens at the same node. This is partial order sampling (Yuan, Yang and Gu,
+    /// 2018).
     #[default]
     PartialOrder,
 }
 
-/// The maximum number of priority change points.
+/// The maximum number of change points in a schedule, for `Sampling::Priorities`.
 const CHANGE_POINTS_MAX: usize = 3;
 
-/// The number of steps over which the priority change points are spread.
+/// All change points lie within this many steps from the start of the schedule.
 const CHANGE_POINT_RANGE: usize = 40;
 
-/// The probability of taking an optional step, such as a crash, while its limit has not been reached.
+/// The probability of choosing each kind of optional step, such as a crash, until the limit for that kind is reached.
 const OPTIONAL_STEP_PROBABILITY: f64 = 0.05;
 
 /// Samples the steps of one schedule.
@@ -43,13 +47,13 @@ const OPTIONAL_STEP_PROBABILITY: f64 = 0.05;
 pub(super) struct Sampler {
     sampling: Sampling,
     rng: ChaCha8Rng,
+    /// The size of the cluster, and how many more optional steps of each kind this schedule may contain.
     limits: Limits,
     /// The priority of each causal chain or enabled step.
     priorities: BTreeMap<PriorityKey, f64>,
     /// For each step taken so far, the ID of its causal chain.
     step_chains: Vec<usize>,
-    /// The priority change points. At each of these step indices, the chain that would run next drops to the lowest
-    /// priority.
+    /// The indices of the steps at which the chain with the highest priority is demoted to the lowest priority.
     change_points: Vec<usize>,
 }
 
@@ -59,11 +63,11 @@ enum PriorityKey {
     Step(Step),
 }
 
-/// An enabled step, and the index of the step that enabled it, if any.
+/// An enabled step, paired with the schedule index of the earlier step that enabled it, if there is such a step.
 pub(super) type EnabledStep = (Step, Option<usize>);
 
 impl Sampler {
-    /// Creates a sampler that is seeded with the number of the schedule.
+    /// Creates a sampler for one schedule. `schedule_number` is the random seed.
     pub(super) fn new(sampling: Sampling, limits: &Limits, schedule_number: u64) -> Sampler {
         let mut rng = Seed(schedule_number).stream("schedule");
         let change_count = rng.random_range(0..=CHANGE_POINTS_MAX);
@@ -79,7 +83,7 @@ impl Sampler {
         }
     }
 
-    /// Sets the size of the cluster at the start of a schedule.
+    /// Sets the number of nodes in the cluster. This is called at the start of a schedule.
     pub(super) fn set_node_count(&mut self, nodes: usize) {
         self.limits.nodes = nodes;
     }
@@ -100,8 +104,9 @@ impl Sampler {
         chosen_step.0
     }
 
-    /// Returns the ID of a step's causal chain. If the enabling step is the last in its chain, the step extends that
-    /// chain. Otherwise the step starts a new chain.
+    /// Returns the ID of the causal chain that a step would belong to if it ran next. The step extends the chain of the
+    /// step that enabled it, provided that this earlier step is still the last in its chain. Otherwise, the step starts
+    /// a new chain. A chain's ID is the position of its first step in the schedule, counting from 1.
     fn chain_of(&self, (_, enabled_by): EnabledStep) -> usize {
         let chain = enabled_by.map(|step| (step, self.step_chains[step]));
         let is_chain_end =
@@ -116,7 +121,8 @@ impl Sampler {
         loop {
             let mut best_candidate: Option<(f64, EnabledStep, PriorityKey)> = None;
             for &step in enabled_steps {
-                // A step that starts a new chain has no chain number yet, so the step itself is the key.
+                // A step that would start a new chain has no chain yet, so its priority is stored under the step
+                // itself.
                 let key = match self.chain_of(step) {
                     chain if chain <= self.step_chains.len() => PriorityKey::Chain(chain),
                     _ => PriorityKey::Step(step.0),
@@ -136,11 +142,12 @@ impl Sampler {
                 .iter()
                 .position(|change| *change == step_index)
             else {
-                // The chain keeps its priority as it continues.
+                // This is not a change point, so the step runs, and its chain keeps the step's priority.
                 self.priorities
                     .insert(PriorityKey::Chain(self.chain_of(step)), priority);
                 return step;
             };
+            // This is a change point. Give the chain a priority below all others, and choose again.
             self.change_points.remove(change_index);
             self.priorities
                 .insert(key, -(step_index as f64) - self.rng.random::<f64>());
@@ -157,6 +164,8 @@ impl Sampler {
         let best_candidate = candidates.max_by(|(a, _), (b, _)| a.total_cmp(b));
         let (_, chosen_step) = best_candidate.expect("some step is possible");
         let location_of = |step: Step| step.location(nodes, false);
+        // Steps at the same location as the chosen step (usually a node) must get new priorities, so remove their old
+        // ones.
         self.priorities.retain(|key, _| match key {
             PriorityKey::Step(step) => location_of(*step) != location_of(chosen_step.0),
             PriorityKey::Chain(_) => true,
@@ -172,6 +181,8 @@ impl Sampler {
             return Some(Step::Crash(node));
         }
         if self.try_spend_budget(|limits| &mut limits.timeouts) {
+            // `Step::Timeout` holds the index of the clock that advances. A shared clock has index 0, and a node's own
+            // clock has the node's index.
             let clock = if self.limits.has_shared_clock {
                 0
             } else {
@@ -191,8 +202,8 @@ impl Sampler {
             .then_some(Step::Copy(packet))
     }
 
-    /// Decides at random whether to take an optional step now. If so, decrements the counter that `budget` selects and
-    /// returns `true`.
+    /// Decides at random whether to take an optional step of one kind now, and returns `true` if so. `budget` selects
+    /// the counter of remaining steps of that kind. The counter must be positive, and taking the step decrements it.
     fn try_spend_budget(&mut self, budget: fn(&mut Limits) -> &mut usize) -> bool {
         let budget = budget(&mut self.limits);
         let should_take = *budget > 0 && self.rng.random_bool(OPTIONAL_STEP_PROBABILITY);

@@ -1,7 +1,8 @@
-//! Drives the search over all schedules, in parallel on all cores.
+//! Searches the possible schedules of a test, using all cores.
 //!
-//! A schedule is one order of a run's steps, such as message deliveries and crashes. A scope bounds the faults that a
-//! schedule may contain. The scenario is the body of the test, and runs once per schedule.
+//! A *schedule* is one ordering of a run's steps, such as message deliveries and crashes. An `Order` is a handle to one
+//! schedule. A *scope* limits the faults that a schedule may contain. The *scenario* is the body of the test, and runs
+//! once per schedule.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -22,17 +23,19 @@ use crate::simulation::scenario::{NONDETERMINISM_HINT, Scenario};
 use crate::simulation::seeds::number_from_env;
 use crate::simulation::shard::Shard;
 
-/// The number of initial steps that determine which shard a schedule belongs to. Shards split a search across machines.
+/// A search can be split into shards, which run on separate machines. A schedule is assigned to a shard by hashing this
+/// many of its initial steps.
 const SHARD_PREFIX_STEPS: usize = 3;
 
-/// Runs a scenario for every schedule in a scope, on all cores.
+/// Runs a scenario once for every schedule in a scope. The runs are spread over all cores.
 ///
 /// The scenario must run the [simulation](Order::simulation) of the given `Order` exactly once, and then make its
 /// assertions. The same schedule must always produce the same run, so nodes may use only the simulated randomness and
 /// clocks.
 ///
 /// The search stops at the first schedule for which the scenario panics. That schedule is shrunk, printed step by step,
-/// and stored. Set `EDDY_SCHEDULE` to replay it. `EDDY_SHARD=3/16` runs shard 3 of 16.
+/// and saved. To replay it, set the environment variable `EDDY_SCHEDULE`. To run only part of the search, set
+/// `EDDY_SHARD`: for example, `3/16` selects shard 3 of 16.
 ///
 /// # Panics
 ///
@@ -42,7 +45,7 @@ pub fn explore(scope: &Scope, scenario: impl Fn(&Order) + Sync) -> Explored {
 }
 
 /// Runs a scenario for `count` random schedules. Use this if the scope is too large for [`explore`]. Failures are
-/// reported in the same way. `EDDY_SCHEDULES` overrides `count`.
+/// reported as in `explore`. The environment variable `EDDY_SCHEDULES` overrides `count`.
 ///
 /// # Panics
 ///
@@ -110,9 +113,10 @@ fn replay_schedule(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) ->
 
 /// A schedule to run.
 enum Job {
-    /// A schedule of the exhaustive search. The task is `None` for the first schedule, which has no fixed prefix.
+    /// A schedule in the exhaustive search. The `Task` specifies the steps with which the schedule must begin. It is
+    /// `None` for the first schedule, which may begin with any steps.
     Exhaustive(Option<Task>),
-    /// The random schedule with this number.
+    /// A random schedule. The number is its seed.
     Sampled(Sampling, u64),
 }
 
@@ -157,7 +161,7 @@ struct State {
     /// The number of threads that are running a schedule.
     busy_threads: usize,
     runs: u64,
-    /// The number of schedules that were aborted at the step limit.
+    /// The number of schedules that were aborted because they reached the step limit.
     endless: u64,
     /// The hashes of the distinct schedules that ran to completion.
     fingerprints: BTreeSet<u64>,
@@ -170,6 +174,7 @@ impl State {
         Explored {
             schedules: self.fingerprints.len() as u64,
             runs: self.runs,
+            // These schedules were still queued when the search ended.
             open: self.jobs.len() as u64,
             endless: self.endless,
         }
@@ -225,6 +230,7 @@ impl<'a> Search<'a> {
         while let Some(job) = self.next_job() {
             let order = Order::new(self.scope, job.strategy(&self.scope.limits), None);
             let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
+            // Reset this thread's run statistics, which the search does not use.
             crate::simulation::tally::take_record();
             let trace = order.0.trace.take();
             self.record_outcome(&job, trace, outcome.err());
@@ -246,6 +252,7 @@ impl<'a> Search<'a> {
             return self.record_failure(steps, Box::new(text));
         }
         match trace.end {
+            // A timeout had no effect. Remember that the node is idle in this state.
             Some(EndReason::NoOpTimeout) => self.idle_states.record(&trace),
             None | Some(EndReason::Complete) => {
                 if let Some(panic) = panic {
@@ -258,6 +265,8 @@ impl<'a> Search<'a> {
             Job::Exhaustive(task) => {
                 let limits = Limits {
                     nodes: trace.nodes,
+                    // A sharded search disables partial-order reduction for the initial steps, so that all shards
+                    // enumerate the same prefixes.
                     unreduced_steps: if self.shard.is_whole() {
                         0
                     } else {
@@ -292,7 +301,7 @@ impl<'a> Search<'a> {
         self.state_changed.notify_all();
     }
 
-    /// Returns whether a schedule belongs to this shard.
+    /// Returns whether a schedule belongs to the shard that this process runs.
     fn belongs_to_shard(&self, steps: &[Step]) -> bool {
         let prefix = step::to_text(&steps[..steps.len().min(SHARD_PREFIX_STEPS)]);
         let name = format!("{} {prefix}", self.name);

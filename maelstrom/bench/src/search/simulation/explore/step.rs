@@ -1,9 +1,13 @@
-//! Defines the steps of a schedule (one order of a run's events), and determines which steps commute.
+//! Defines the steps of a schedule, and determines which steps commute. A *schedule* is one possible order of a run's
+//! events.
+//!
+//! A *packet* is a message between two servers. A *server* is a node or a built-in service, such as `lin-kv`. Servers
+//! are numbered with the nodes first, followed by the services.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// One decision in a schedule. A step includes its immediate consequences, such as the reply to a client.
+/// One event in a schedule, together with its immediate consequences, such as the reply to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Step {
     /// The client thread with this index invokes its next operation, and the request arrives.
@@ -14,14 +18,15 @@ pub(super) enum Step {
     Copy(PacketId),
     /// A message is lost.
     Drop(PacketId),
-    /// Time passes on the clock of the node with this index, until a node produces output. A shared clock has index 0.
+    /// The clock of the node with this index advances until some node produces output. If all nodes share one clock,
+    /// the index is 0.
     Timeout(usize),
-    /// This node is killed and restarted.
+    /// The node with this index is killed and restarted.
     Crash(usize),
 }
 
-/// Identifies a message between servers. `nth` is the number of earlier messages from the same sender to the same
-/// receiver, so the ID does not depend on events elsewhere in the cluster.
+/// Identifies a packet. `nth` counts the earlier packets that the same sender sent to the same receiver. The ID
+/// therefore does not depend on events elsewhere in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) struct PacketId {
     pub(super) src: usize,
@@ -32,9 +37,9 @@ pub(super) struct PacketId {
 /// Where a step has an effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Location {
-    /// At this node.
+    /// At the node with this index.
     Node(usize),
-    /// At the built-in services, such as `lin-kv`, which share one source of randomness.
+    /// At a built-in service. All services count as one location, because they share a random number generator.
     Services,
     /// At all nodes, when time passes on their shared clock.
     Everywhere,
@@ -42,7 +47,7 @@ pub(super) enum Location {
     Network,
 }
 
-/// The properties of an executed step that determine which other steps it commutes with.
+/// Describes an executed step. These fields determine whether the step commutes with another step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Effect {
     pub(super) step: Step,
@@ -52,8 +57,8 @@ pub(super) struct Effect {
 }
 
 impl Step {
-    /// Returns the message that this step delivers, if both endpoints are nodes rather than services. Faults affect
-    /// only messages between nodes.
+    /// Returns the packet that this step delivers, if its sender and its receiver are both nodes. Only such packets are
+    /// subject to faults.
     pub(super) fn packet_between_nodes(self, node_count: usize) -> Option<PacketId> {
         match self {
             Step::Deliver(packet) if packet.src.max(packet.dest) < node_count => Some(packet),
@@ -85,8 +90,9 @@ impl Step {
 
 impl Effect {
     /// Returns whether two steps are dependent, which means that their order can matter. Steps are dependent if they
-    /// happen at the same location, if they act on the same message, or if one completes an operation and the other
-    /// invokes one. The last case matters because the history records the real-time order of operations.
+    /// happen at the same location or act on the same packet. They are also dependent if one step completes a client
+    /// operation and the other step invokes an operation, because the history records the real-time order of
+    /// operations.
     pub(super) fn depends_on(&self, other: &Effect) -> bool {
         let is_same_location =
             self.location == other.location && self.location != Location::Network;
@@ -107,8 +113,8 @@ impl fmt::Display for PacketId {
 }
 
 impl fmt::Display for Step {
-    /// Writes the short form of a step. In `b0`, client 0 begins an operation. In `d0-1.2`, the third message from
-    /// endpoint 0 to endpoint 1 arrives. In `t1`, time passes at node 1.
+    /// Writes the short form of a step. For example, `b0` means that client 0 begins an operation. `d0-1.2` means that
+    /// the third packet from server 0 to server 1 is delivered. `t1` means that time passes at node 1.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Step::Invoke(client) => write!(f, "b{client}"),

@@ -1,5 +1,8 @@
-//! Tests that partial-order reduction preserves every outcome that clients can observe, and that failing schedules
-//! shrink. A schedule is one order of a run's events, and a scope bounds the faults that a schedule may contain.
+//! Tests the exhaustive search over schedules. Partial-order reduction must preserve every outcome that clients can
+//! observe, and a failing schedule must shrink to its essential steps.
+//!
+//! A *schedule* is one possible order of a run's events, and the type `Order` represents it. A *scope* limits the
+//! faults that a schedule may contain.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -13,8 +16,8 @@ use crate::generator::Invocation;
 use crate::history::{Kind, Process};
 use crate::workload;
 
-/// A node with a local register. Each write is sent to all peers. Each read also queries the first peer and waits for
-/// its reply. The node is deliberately incorrect, so that different schedules give different results.
+/// A node with a local register. It forwards each write to all peers. For each read, it also queries its first peer and
+/// waits for the reply. The node is deliberately incorrect, so that different schedules give different results.
 #[derive(Default)]
 struct Gossip {
     value: RefCell<u64>,
@@ -56,8 +59,8 @@ impl Node for Gossip {
     }
 }
 
-/// Returns what the clients observed. For each operation, this is its outcome and the set of operations that completed
-/// before its invocation.
+/// Describes what the clients observed: the result of each operation, and which operations had completed before it
+/// began.
 fn observations(run: &Run) -> String {
     let mut completed_ops = BTreeSet::new();
     let mut observations = BTreeSet::new();
@@ -85,7 +88,11 @@ fn observations(run: &Run) -> String {
     format!("{observations:?}")
 }
 
-/// Explores a scope, and returns the set of outcomes that clients observed across all schedules.
+/// Explores all schedules in `scope`. Returns the statistics of the search, and the distinct outcomes that clients
+/// observed.
+///
+/// `nodes` is the number of nodes. `clients` has one pair per client: the index of the node that it talks to, and its
+/// operations.
 fn outcomes(
     scope: &Scope,
     uses_reduction: bool,
@@ -142,7 +149,7 @@ fn partial_order_reduction_preserves_all_outcomes() {
     }
 }
 
-/// A set that sends each element only once, so that it never recovers from a lost message.
+/// A replicated set that sends each element only once, and therefore never recovers from a lost message.
 #[derive(Default)]
 struct SendsOnce(RefCell<BTreeSet<u64>>);
 
@@ -168,7 +175,8 @@ impl Node for SendsOnce {
 
 #[test]
 fn schedule_shrinks_the_same_way_for_either_assertion() {
-    // Client 1 adds its element, and n1's message arrives. Then client 0 adds its element, and n0's message is lost.
+    // The four steps are: client 1 adds its element (`b1`), n1's message reaches n0 (`d1-0.0`), client 0 adds its
+    // element (`b0`), and n0's message to n1 is lost (`x0-1.0`).
     let steps = step::from_text("b1,d1-0.0,b0,x0-1.0").unwrap();
     let assertions: [fn(&Run); 2] = [Run::assert_safe, Run::assert_valid];
     for assertion in assertions {

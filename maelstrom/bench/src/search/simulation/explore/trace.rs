@@ -1,8 +1,8 @@
-//! The plan for a schedule, and the trace of its execution.
+//! Defines `Strategy`, which says how to build a schedule, and `Trace`, which records the schedule's execution.
 //!
-//! A schedule is a sequence of steps, such as delivering a message or invoking an operation. A step is *enabled* if it
-//! can happen next. The *sleep set* of a state holds the steps that need not be taken there, because another schedule
-//! covers them.
+//! A *schedule* is a sequence of steps, such as delivering a message or invoking an operation. A step is *enabled* if
+//! it can happen next. The *sleep set* of a state holds the steps that the search can skip in that state. Taking such a
+//! step would only lead to schedules that are equivalent to ones that the search explores elsewhere.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::sampler::Sampler;
 use super::step::{Effect, Location, Step};
 use crate::history::Operation;
 
-/// The plan for a schedule: a fixed prefix, and a way to continue after it.
+/// How to build a schedule: take a fixed prefix of steps, and then continue in a given way.
 #[derive(Clone, Debug)]
 pub(super) struct Strategy {
     /// The first steps of the schedule.
@@ -22,12 +22,13 @@ pub(super) struct Strategy {
 /// How a schedule continues after its prefix.
 #[derive(Clone, Debug)]
 pub(super) enum Continuation {
-    /// Takes enabled steps, except those in the sleep set.
+    /// Takes steps that are enabled and not in the sleep set.
     Search {
-        /// The sleep set in the state before the last step of the prefix.
+        /// The sleep set just before the last step of the prefix. Each `Effect` holds a step, and the properties that
+        /// determine which other steps commute with it.
         sleep_set: Vec<Effect>,
     },
-    /// Stops after the prefix. Prefix steps that are not enabled are skipped.
+    /// Stops after the prefix. If a step of the prefix is not enabled, that step is skipped.
     Stop,
     /// Takes random steps.
     Sample(Box<Sampler>),
@@ -36,15 +37,16 @@ pub(super) enum Continuation {
 /// How a schedule ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EndReason {
-    /// No step is enabled anymore, or a fixed schedule has run to its end.
+    /// No step is enabled anymore, or a schedule with `Continuation::Stop` has finished its prefix.
     Complete,
-    /// Every remaining step is in the sleep set, so other schedules cover the rest.
+    /// Every enabled step is in the sleep set, so any continuation would be equivalent to another schedule.
     SleepSetBlocked,
-    /// A timeout had no effect on its node.
+    /// A timeout step advanced a node's clock, but the node produced no output.
     NoOpTimeout,
     /// The schedule reached the maximum number of steps.
     TooLong,
-    /// This step of the prefix is not enabled, although it was enabled at the same point of an earlier run.
+    /// The nodes behaved differently than in an earlier run. This step of the prefix was enabled in that run, but is
+    /// not enabled now.
     Diverged(Step),
 }
 
@@ -56,7 +58,8 @@ pub(super) struct Trace {
     /// The number of client threads.
     pub(super) threads: usize,
     pub(super) executed_steps: Vec<ExecutedStep>,
-    /// A description of each step's input, such as the sender and the body of a message.
+    /// For each step, a description of its input. For example, the input of a delivery is the message's sender and
+    /// body.
     pub(super) contents: Vec<String>,
     /// For each step, the client operations that it invoked or completed.
     pub(super) operations: Vec<Vec<Operation>>,
@@ -64,18 +67,19 @@ pub(super) struct Trace {
     pub(super) sleep_sets: Vec<Vec<Effect>>,
     /// The enabled steps in each state, indexed like `sleep_sets`.
     pub(super) enabled_steps: Vec<Vec<Step>>,
-    /// A hash of the state of all nodes before each step, and after the last step.
+    /// A hash of each global state: one hash before each step, and one after the last step.
     pub(super) states: Vec<u64>,
     /// How the schedule ended, or `None` if the run aborted.
     pub(super) end: Option<EndReason>,
     /// A hash of the schedule. Two schedules have the same hash if no node or client can distinguish them.
     pub(super) fingerprint: u64,
-    /// A hash of the final state of each location, which is a node or the group of built-in services.
+    /// A hash of the final state of each location. A *location* is a place where steps take effect, such as one node or
+    /// the group of built-in services.
     pub(super) local_states: BTreeMap<Location, u64>,
 }
 
 impl Strategy {
-    /// Returns a strategy that takes exactly these steps, skipping any that are not enabled.
+    /// Returns a strategy that takes the steps in `prefix` and then stops. It skips steps that are not enabled.
     pub(super) fn fixed(prefix: Vec<Step>) -> Strategy {
         let continuation = Continuation::Stop;
         Strategy {

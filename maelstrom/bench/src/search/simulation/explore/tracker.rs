@@ -1,7 +1,8 @@
-//! Tracks the progress of a schedule: the effect of each step so far, and the steps that are *enabled*, which means
-//! that they can happen next.
+//! Tracks the progress of a schedule: the effect of each step so far, and the steps that can happen next. A step that
+//! can happen next is *enabled*.
 //!
-//! A schedule is a sequence of steps, such as delivering a message or invoking an operation.
+//! A *schedule* is a sequence of steps, such as delivering a message or invoking an operation. The *location* of a step
+//! is where it takes effect: at one node, at the built-in services, in the network, or everywhere.
 
 use std::collections::BTreeMap;
 
@@ -19,24 +20,27 @@ use crate::simulation::script::{Script, is_completion};
 pub(super) struct StepTracker {
     /// The operations that the clients execute.
     pub(super) script: Script,
+    /// A handle to the network's undelivered messages.
     pub(super) in_flight: InFlight,
-    /// The messages in flight, by their sequence number in the network.
+    /// This tracker's record of the undelivered messages, keyed by the sequence number that the network assigned.
     pending_messages: BTreeMap<u64, PendingMessage>,
     next_message_number: u64,
     /// The number of messages sent so far, by sender and receiver.
     sent_counts: BTreeMap<(usize, usize), usize>,
     /// For each client thread, the index of the step in which its last operation completed.
     last_completion_steps: BTreeMap<usize, usize>,
-    /// For each location, such as a node, a hash of all events that have happened there.
+    /// For each location, a hash of all events that have happened there.
     local_states: BTreeMap<Location, u64>,
     /// A hash of the operations that have completed.
     completions_hash: u64,
     /// Whether a step has started and its effect has not been recorded yet.
     is_step_open: bool,
+    /// The record of the schedule so far.
     pub(super) trace: Trace,
 }
 
 struct PendingMessage {
+    /// Identifies the message by its sender, its receiver, and its position among the messages on that link.
     packet: PacketId,
     message: Message,
     /// The index of the step that sent the message, or `None` if it was sent before the first step.
@@ -64,6 +68,7 @@ impl StepTracker {
         }
     }
 
+    /// Adds the final state to the trace, and returns the trace. The trace's fingerprint is a hash of the schedule.
     pub(super) fn into_trace(mut self) -> Trace {
         let global_state = self.local_state(Location::Everywhere);
         self.trace.states.push(global_state);
@@ -111,6 +116,7 @@ impl StepTracker {
                     .completions_hash
                     .wrapping_add(stable_hash_with(thread as u64, b"ended"));
             } else {
+                // This entry is an invocation. The fingerprint records which operations completed before it.
                 let invocation_hash =
                     stable_hash_with(thread as u64, &self.completions_hash.to_le_bytes());
                 self.trace.fingerprint = self.trace.fingerprint.wrapping_add(invocation_hash);
@@ -120,8 +126,8 @@ impl StepTracker {
         Some(self.trace.executed_steps[last_step].effect)
     }
 
-    /// Returns the enabled deliveries and invocations, each with the index of the step that enabled it. Unlike faults,
-    /// these steps must happen eventually.
+    /// Returns the enabled deliveries and invocations, each with the index of the step that enabled it. Faults are not
+    /// included, because they are optional. A delivery or an invocation must happen eventually.
     pub(super) fn enabled_steps(&self) -> Vec<EnabledStep> {
         let deliveries = self.pending_messages.values();
         let deliveries = deliveries.map(|entry| (Step::Deliver(entry.packet), entry.sending_step));
@@ -146,8 +152,10 @@ impl StepTracker {
         }
     }
 
-    /// Records a step before it runs, with a description of its input, such as the operation or the message. If the
-    /// step acts on a message, returns that message's sequence number.
+    /// Records a step that is about to run. Also records a description of the step's input, such as the operation or
+    /// the message. `has_shared_clock` is true if all nodes share one clock, so that a timeout affects every node.
+    ///
+    /// Returns the sequence number of the message that the step acts on, if there is one.
     pub(super) fn open_step(&mut self, step: Step, has_shared_clock: bool) -> Option<u64> {
         let nodes = self.trace.nodes;
         let location = step.location(nodes, has_shared_clock);
@@ -203,7 +211,8 @@ impl StepTracker {
         number
     }
 
-    /// Returns a hash of everything that has happened at a location.
+    /// Returns a hash of everything that has happened at a location. For `Location::Everywhere`, the hash covers all
+    /// locations.
     fn local_state(&self, location: Location) -> u64 {
         match location {
             Location::Everywhere => {

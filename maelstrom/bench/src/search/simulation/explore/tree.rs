@@ -1,5 +1,5 @@
-//! The schedules that remain to be run, as a tree of states. A schedule is a sequence of steps, such as message
-//! deliveries.
+//! A tree of states, which stores the schedules that the exhaustive search has yet to run. A schedule is a sequence of
+//! steps, such as message deliveries.
 //!
 //! Schedules with a common prefix share the states of that prefix. A state is freed once no pending schedule passes
 //! through it, so the tree needs little memory regardless of the number of schedules.
@@ -15,7 +15,8 @@ use super::trace::{Continuation, EndReason, Strategy, Trace};
 pub(super) struct State {
     /// The parent state, and the step that leads from it to this state.
     parent: Option<(Arc<State>, Step)>,
-    /// The sleep set: steps that need not be taken here, because another schedule covers them.
+    /// The *sleep set*: the steps that the search need not take from this state, because other schedules cover them.
+    /// Each step is stored with its effect.
     sleep_set: Vec<Effect>,
     branches: Mutex<Vec<Branch>>,
 }
@@ -23,8 +24,8 @@ pub(super) struct State {
 /// An outgoing step of a state.
 struct Branch {
     step: Step,
-    /// The properties that determine which other steps this step commutes with, or `None` until a schedule with this
-    /// step has run.
+    /// The step's effect, which determines whether it commutes with another step. This is `None` until the step has
+    /// been executed.
     effect: Option<Effect>,
 }
 
@@ -79,18 +80,19 @@ impl State {
 }
 
 impl Task {
-    /// Returns the length of the schedule's fixed prefix.
+    /// Returns the number of steps that this schedule fixes in advance: the steps that lead to `state`, plus the
+    /// branch.
     pub(super) fn depth(&self) -> usize {
         self.state.steps().len() + 1
     }
 
-    /// Returns the plan for the schedule.
+    /// Returns the instructions for running this schedule: its fixed first steps, and the sleep set to continue with.
     pub(super) fn strategy(&self, limits: &Limits) -> Strategy {
         let branches = self.state.lock_branches();
         let mut prefix = self.state.steps();
         prefix.push(branches[self.branch].step);
-        // Add the earlier branches to the sleep set. As long as an earlier branch commutes with the steps taken since,
-        // it can lead only to states that are already explored.
+        // Add the earlier branches of this state to the sleep set. Other schedules explore those branches. Taking such
+        // a branch later would reach nothing new, as long as it commutes with all steps in between.
         let earlier_branches = branches[..self.branch].iter();
         let earlier_effects = earlier_branches.filter_map(|branch| branch.effect);
         let sleep_set = if limits.uses_reduction {
@@ -111,8 +113,9 @@ impl Task {
     }
 }
 
-/// Adds an executed schedule to the tree, and returns the new schedules that branch off from it. `task` is `None` for
-/// the first schedule.
+/// Adds an executed schedule to the tree, and returns the new schedules that branch off from it. `task` is the pending
+/// schedule that was run, or `None` for the very first run. `trace` is the record of that run. `idle_states` holds the
+/// node states in which a timeout is known to have no effect.
 pub(super) fn extend_tree(
     task: Option<&Task>,
     trace: &Trace,
@@ -120,6 +123,7 @@ pub(super) fn extend_tree(
     idle_states: &IdleStates,
 ) -> Vec<Task> {
     let states = build_states(task, trace);
+    // If the last step was a timeout that had no effect, nothing branches off from this schedule.
     if trace.end == Some(EndReason::NoOpTimeout) {
         return Vec::new();
     }
@@ -132,8 +136,8 @@ pub(super) fn extend_tree(
             branch,
         }));
     };
-    // Earlier states already have their branches. They gain another only from a race (two steps whose order can
-    // matter), and the next loop handles races.
+    // Add branches to the state where this schedule branched off, and to all later states. Earlier states already have
+    // their branches, and gain new ones only through races.
     for depth in first_new_depth.saturating_sub(1)..states.len() {
         let enabled_steps = depth
             .checked_sub(first_new_depth)
@@ -143,6 +147,8 @@ pub(super) fn extend_tree(
             add_task(depth, step);
         }
     }
+    // A *race* is a pair of steps whose order can matter. For each race, also try the opposite order. `initials` lists
+    // the steps with which the reversed order can begin after the prefix. Exploring one of those steps is enough.
     for Reversal {
         prefix_len,
         initials,

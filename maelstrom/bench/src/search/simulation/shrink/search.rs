@@ -1,8 +1,13 @@
 //! Searches for a smaller failing run. This module decides which reductions are tried, and in which order.
 //!
-//! A *reduction* lists the parts of the run to keep, and a *trial* replays the run with one reduction. An *attack* is
-//! the sequence of moves (faults and requests) that the adversary nemesis made. An *excerpt* keeps little more than the
-//! *witnesses*, which are the operations that demonstrate the failure.
+//! A *reduction* lists the parts of the run to keep. A *trial* replays the run with one reduction. A reduction's
+//! `variation` is a salt that changes the nodes' random numbers.
+//!
+//! The *witnesses* are the operations that demonstrate the failure. An *excerpt* is a reduction that keeps only the
+//! witnesses, a few earlier writes, and the faults that were active at the time.
+//!
+//! The *adversary* is a nemesis that watches the run to choose its *moves*, which are faults and requests. An *attack*
+//! is the adversary's sequence of moves. The adversary groups its moves into *rounds*.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,19 +25,21 @@ use crate::simulation::reduction::Reduction;
 use crate::simulation::smaller_attack::RecordedAttack;
 use crate::simulation::{Run, is_same_failure};
 
-/// The maximum number of shrinking rounds. One round may enable further reductions in the next.
+/// The maximum number of passes, each of which tries all kinds of reduction. One pass may enable further reductions in
+/// the next pass.
 const ROUNDS_MAX: usize = 3;
 
-/// The search gives up after this many consecutive sampled attacks bring no improvement. With this value, an attack
-/// that triggers the failure for one seed in twenty is still found most of the time.
+/// The search shrinks an attack by trying random subsets of its moves. It gives up after this many consecutive trials
+/// without an improvement. If one trial in twenty reproduces the failure, 60 trials are still likely to find it.
 const ATTACK_MISSES_MAX: u64 = 60;
 
-/// The maximum number of trials that replay the whole attack without the workload's requests. Each trial costs about
-/// one run, and the default budget is 60 runs.
+/// The maximum number of trials that keep the whole attack but remove the workload's requests. Each of these trials
+/// costs about as much as the original run, and the default budget is 60 times that cost.
 const ATTACK_ONLY_TRIALS: u64 = 15;
 
-/// The maximum number of sampled attacks. The budget alone does not bound the search time: the budget counts messages,
-/// but a short run spends most of its time starting processes.
+/// The maximum number of trials with random subsets of an attack's moves. The budget alone does not bound the search
+/// time, because the budget counts only messages and operations. A short run uses little of the budget, and spends most
+/// of its time starting processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
 /// The result of shrinking a run.
@@ -44,12 +51,16 @@ pub struct Shrunk {
     pub trials: u64,
 }
 
-/// Shrinks a failing run on any deterministic host. `replay` executes the run with a given reduction, and the search
-/// begins at `initial_reduction`. Scheduled commands can be removed only if `initial_reduction` lists them explicitly.
-/// `budget` has the same meaning as in [`shrink`](super::shrink()).
+/// Shrinks a failing run. `replay` must execute the run deterministically with a given reduction. The search begins at
+/// `initial_reduction`. To let the search remove scheduled commands, list them explicitly in `initial_reduction`.
 ///
-/// If `replay` returns an error, the reduction is rejected. An [`Interrupted`] error ends the search with the smallest
-/// run found so far. Returns `None` if the run has no failure that can be shrunk.
+/// `budget` limits the total cost of the trials, as in [`shrink`](super::shrink()). It is a multiple of the original
+/// run's cost. The cost of a run is its number of messages and operations.
+///
+/// If `replay` returns an error for a reduction, the search rejects that reduction. If the error is [`Interrupted`],
+/// the search stops and returns its best result so far.
+///
+/// Returns `None` if `budget` is 0, or if the replay of `initial_reduction` does not reproduce a failure.
 pub fn shrink_replays(
     budget: u64,
     initial_reduction: Reduction,
@@ -91,12 +102,12 @@ struct Search<'a> {
     replay: Replay<'a>,
     /// The kinds of failure in the original run.
     original_failures: BTreeSet<String>,
-    /// The fault kinds that the original run's explanation cites, if any.
+    /// The kinds of fault that appear in the explanation of the original failure.
     original_faults: BTreeSet<String>,
     /// The remaining budget, counted in messages and operations.
     remaining_budget: u64,
     trials: u64,
-    /// The witnesses from which excerpts were last tried.
+    /// The witnesses that `reduce_to_excerpt` used in its latest call.
     tried_witnesses: Option<Witnesses>,
     best_reduction: Reduction,
     /// The summary of the smallest failing run so far.
@@ -127,8 +138,8 @@ impl Search<'_> {
         );
     }
 
-    /// Reduces everything except the adversary's attack. Excerpts and individual message faults are skipped, because
-    /// changing them would disturb the timing that the attack depends on.
+    /// Runs a pass that leaves the adversary's attack unchanged. This pass does not try excerpts or remove faults on
+    /// individual messages, because both would disturb the attack's timing.
     fn run_round_with_fixed_attack(&mut self) {
         self.reduce_list(|reduction| &mut reduction.faults, |counts| counts.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
@@ -141,8 +152,8 @@ impl Search<'_> {
         }
     }
 
-    /// Tries the whole attack without the workload's own requests. Removing those requests changes the timing, so the
-    /// attack is tried several times, with different random numbers for the nodes.
+    /// Tries to remove all of the workload's requests while keeping the whole attack. Removing the requests changes the
+    /// timing, so this method makes several trials, each with different random numbers for the nodes.
     fn remove_workload_requests(&mut self) {
         let has_traffic = self.best_summary.decisions.operations > 0;
         let Some(attack) = self.best_summary.attack.clone().filter(|_| has_traffic) else {
@@ -158,8 +169,8 @@ impl Search<'_> {
         });
     }
 
-    /// Truncates the attack after the failure. Then samples subsets of its moves, and continues from each subset that
-    /// still fails.
+    /// Shrinks the attack. First removes the workload's requests and the moves that come after the failure. Then tries
+    /// random subsets of the remaining moves. A subset replaces the current attack if it gives a smaller failing run.
     fn reduce_attack(&mut self) {
         self.remove_workload_requests();
         let Some(attack) = self.best_summary.attack.clone() else {
@@ -194,8 +205,8 @@ impl Search<'_> {
                 candidate.nodes = Some(3);
                 candidate.clients = Some(3 * (self.best_summary.clients / self.best_summary.nodes));
             }
-            // Keep the candidate only if the whole run is smaller. With a different seed, a shorter attack can send
-            // more requests.
+            // Keep the candidate only if the whole run is smaller. With different random numbers, an attack with fewer
+            // moves can still send more requests.
             let size_before = self.best_summary.size();
             if self.try_candidate_if(candidate, |summary| summary.size() < size_before) {
                 misses = 0;
@@ -208,12 +219,13 @@ impl Search<'_> {
         }
     }
 
-    /// Tries a smaller run, and keeps it if it [fails in the same way](is_same_failure).
+    /// Replays `candidate`, and makes it the best reduction if the run [fails in the same way](is_same_failure) as the
+    /// original run. Returns whether the candidate was kept.
     fn try_candidate(&mut self, candidate: Reduction) -> bool {
         self.try_candidate_if(candidate, |_| true)
     }
 
-    /// Like `try_candidate`, but keeps the run only if `is_better` also accepts it.
+    /// Like `try_candidate`, but also requires `is_better` to return true for the run's summary.
     fn try_candidate_if(
         &mut self,
         candidate: Reduction,
@@ -247,8 +259,8 @@ impl Search<'_> {
         is_accepted
     }
 
-    /// Tries [excerpts](crate::simulation::excerpt) of the run until one fails, and returns whether any did. Does
-    /// nothing if the same excerpts have already been tried.
+    /// Tries [excerpts](crate::simulation::excerpt) of the run until an excerpt reproduces the failure. Returns whether
+    /// such an excerpt was found. Does nothing if the witnesses have not changed since the previous call.
     fn reduce_to_excerpt(&mut self) -> bool {
         if self
             .tried_witnesses
@@ -286,8 +298,9 @@ impl Search<'_> {
         false
     }
 
-    /// Removes the pinned operations (the fixed operations from an excerpt) that the reduction skips anyway. This
-    /// shortens the replay token, which is the text form of the reduction.
+    /// Removes unused entries from the best reduction's `pinned` list. The list holds an excerpt's operations, but the
+    /// search may since have deselected some of them. A shorter list gives a shorter *replay token*, which is the text
+    /// form of a reduction.
     fn prune_pinned_operations(&mut self) {
         let mut candidate = self.best_reduction.clone();
         let mut indices = 0..;
@@ -319,7 +332,8 @@ impl Search<'_> {
 
     fn reduce_nodes(&mut self) {
         let min_nodes = match &self.best_summary {
-            // A test's fault scripts refer to nodes by index, so no node can be removed.
+            // The test injects faults with its own scripts. These scripts refer to nodes by index, so no node can be
+            // removed.
             summary if summary.has_fault_scripts => usize::MAX,
             // After a kill, a correct node may need a peer to recover its state.
             summary if summary.has_kills => 2,
@@ -348,8 +362,8 @@ impl Search<'_> {
         }
     }
 
-    /// Reduces one list of the run's parts, such as its faults or its operations. The empty list is tried first.
-    /// `select_count` returns the length of the full list.
+    /// Reduces one list of the run's parts, such as its faults or its operations. Tries the empty list first.
+    /// `select_list` picks the list from a reduction, and `select_count` returns the list's unreduced length.
     fn reduce_list(
         &mut self,
         select_list: fn(&mut Reduction) -> &mut Kept,
@@ -382,14 +396,16 @@ struct TrialSummary {
     /// The kinds of failure: the names of the anomalies that the workload's checker found, or `aborted`. Empty if the
     /// run is valid.
     failures: BTreeSet<String>,
-    /// The fault kinds that the explanation of the failure cites, such as `partition`.
+    /// The kinds of fault, such as `partition`, that appear in the explanation of the failure.
     faults: BTreeSet<String>,
     /// The operations and faults that demonstrate the failure.
     witnesses: Witnesses,
     /// The adversary's moves, if the run failed and had an adversary.
     attack: Option<RecordedAttack>,
-    /// The numbers of operations, faults and message faults that a reduction can choose from.
+    /// How many workload operations, faults and message faults the run had. A message fault affects a single message,
+    /// for example by dropping it. A reduction selects a subset of each kind.
     decisions: DecisionCounts,
+    /// The total number of operations that the clients invoked.
     operations: usize,
     nodes: usize,
     clients: usize,
@@ -397,14 +413,14 @@ struct TrialSummary {
     has_fault_scripts: bool,
     /// Whether nodes were killed.
     has_kills: bool,
-    /// The cost of the run, as the number of messages and operations.
+    /// The cost of the run: the number of messages plus the number of operations.
     cost: u64,
     /// A hash that identifies the run's behavior.
     fingerprint: u64,
 }
 
 impl TrialSummary {
-    /// Returns a size score for the run, which estimates how hard the run is for a person to follow.
+    /// Returns a score that estimates how hard the run is for a person to follow.
     fn size(&self) -> usize {
         let moves = self.attack.as_ref().map_or(0, RecordedAttack::move_count);
         2 * self.operations + moves + self.nodes

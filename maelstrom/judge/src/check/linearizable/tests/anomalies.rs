@@ -1,7 +1,11 @@
-//! Tests that each anomaly is detected, and that a similar valid history passes.
+//! Tests that the linearizability checker detects each anomaly, and accepts a similar valid
+//! history.
 //!
-//! An operation is *unanswered* if it ends in `info` or has no completion. It may take effect at
-//! any time after its invocation, or never.
+//! Each line of a history holds a process, an entry type, a function and an optional value, as in
+//! `0 invoke write 1`. The lines are 1 ms apart.
+//!
+//! An operation is *unanswered* if it ends in `info` or has no completion. Such an operation may
+//! take effect at any time after its invocation, or never.
 
 use expect_test::{Expect, expect};
 
@@ -128,6 +132,7 @@ fn unanswered_write_may_or_may_not_take_effect() {
     assert_eq!(verdict(&history_reading("2")), Verdict::Invalid);
 }
 
+/// The second read of 3 could be explained only if the unanswered write took effect twice.
 #[test]
 fn reapplied_unanswered_write_is_detected() {
     assert_invalid(
@@ -243,6 +248,7 @@ fn read_may_see_concurrent_write() {
     );
 }
 
+/// The read returns the string `"1"`, but only the number 1 was written.
 #[test]
 fn read_of_unwritten_value_is_detected() {
     assert_invalid(
@@ -263,6 +269,7 @@ fn read_of_unwritten_value_is_detected() {
     );
 }
 
+/// By default, as in Maelstrom, a read that returns `nil` is valid whatever the register holds.
 #[test]
 fn nil_read_matches_any_state() {
     assert_valid(

@@ -1,6 +1,7 @@
-//! Tests of the linearizability checker. The submodules cover known anomalies and compare the
-//! checker with an independent implementation. This module covers the results format and large
-//! histories.
+//! Tests of the linearizability checker. This module tests the results format and large histories.
+//! The submodules test known anomalies, and compare the checker with an independent implementation.
+//!
+//! An operation is *unanswered* if its client got no reply, so it may or may not have taken effect.
 
 mod anomalies;
 mod oracle;
@@ -18,8 +19,9 @@ use crate::check::{Analysis, Verdict};
 use crate::edn::{self, Value};
 use crate::history::{History, Kind, Operation, Process};
 
-/// Parses a history of one key. Each line has a process, a kind, a function and an optional
-/// argument, as in `0 invoke write 1`. Entries are one millisecond apart.
+/// Parses a history in which all operations use key 0. Each line is one entry, with a process, a
+/// kind, a function and an optional argument, as in `0 invoke write 1`. The entries are one
+/// millisecond apart.
 fn history(entries: &str) -> History {
     let entries = entries
         .lines()
@@ -134,6 +136,8 @@ fn keys_are_checked_independently() {
         unanswered_fraction: 0.0,
         ..ClientConfig::default()
     };
+    // The history of key 0 is valid. In the history of key 1, one read returns a random value in
+    // `0..1000`.
     let invalid = simulated::corrupt_one_read(&simulated::history(clients, 1, 1), 1000, 1);
     let histories = [
         simulated::history(clients, 0, 0),
@@ -164,7 +168,7 @@ fn keys_are_checked_independently() {
 }
 
 /// The default search budget is enough for a long history on a single key, even with hundreds of
-/// unanswered operations (operations that may or may not have taken effect).
+/// unanswered operations.
 #[test]
 fn long_single_key_history_stays_within_budget() {
     for (processes, values, unanswered_fraction) in [(20, 5, 0.03), (10, 5, 0.1), (10, 1000, 0.03)]
@@ -178,16 +182,16 @@ fn long_single_key_history_stays_within_budget() {
         };
         let valid = simulated::history(clients, 0, 0);
         assert_eq!(check(&valid).verdict(), Verdict::Valid, "{clients:?}");
-        // Make one read return a random value below `i64::MAX`. That value is all but certain never
-        // to have been written.
+        // Change the result of one read to a random value below `i64::MAX`. Almost certainly, no
+        // operation wrote that value.
         let invalid =
             simulated::corrupt_one_read(&valid, i64::MAX, 0).expect("the history has reads");
         assert_eq!(check(&invalid).verdict(), Verdict::Invalid, "{clients:?}");
     }
 }
 
-/// Returns a history with concurrent unanswered writes of `writes`, followed by sequential reads of
-/// `reads`.
+/// Returns a history that starts with one unanswered write for each value in `writes`, all
+/// concurrent. A single process then reads each value in `reads`, in order.
 fn unanswered_writes_then_reads(writes: &[u32], reads: &[u32]) -> History {
     let invocations = (0..).zip(writes);
     let invocations = invocations.map(|(process, value)| format!("{process} invoke write {value}"));
@@ -196,10 +200,11 @@ fn unanswered_writes_then_reads(writes: &[u32], reads: &[u32]) -> History {
     history(&entries.join("\n"))
 }
 
-/// Unanswered writes may take effect in any order, but each at most once. An overwritten value
-/// cannot reappear unless it was written twice.
+/// Unanswered writes may take effect in any order, but each at most once. An overwritten value can
+/// therefore reappear only if it was written twice.
 #[test]
 fn unanswered_writes_take_effect_at_most_once() {
+    // A permutation of `0..300`.
     let values: Vec<u32> = (0..300).map(|i| i * 77 % 300).collect();
     let mut reads = values.clone();
     reads.reverse();
@@ -213,10 +218,10 @@ fn unanswered_writes_take_effect_at_most_once() {
     assert_eq!(verdict(&written_twice, &one_read_twice), Verdict::Valid);
 }
 
-/// With this many unanswered operations, neither the depth-first search nor the exact breadth-first
-/// search (the sweep) finishes. Only a relaxed sweep reaches a verdict. It limits how often
-/// unanswered operations can set one chosen value, and lets all others take effect any number of
-/// times.
+/// This history has so many unanswered operations that neither of the checker's exact searches
+/// (depth-first and breadth-first) finishes. Only a relaxed breadth-first search reaches a verdict.
+/// That search picks one register value. Each unanswered operation that sets this value may take
+/// effect at most once, and all other unanswered operations may take effect any number of times.
 #[test]
 fn value_reappearing_too_often_is_detected_among_many_unanswered_cas() {
     const VALUES: u32 = 20;

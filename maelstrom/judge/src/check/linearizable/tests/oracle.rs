@@ -15,7 +15,8 @@ use crate::check::linearizable::{check, check_with_budget};
 use crate::check::{Analysis, Verdict};
 use crate::history::History;
 
-/// Returns the number of seeds per property. The environment variable `EDDY_SEEDS` overrides it.
+/// Returns the number of seeds that each test uses. The environment variable `EDDY_SEEDS` overrides
+/// the default.
 fn seed_count() -> u64 {
     let configured = std::env::var("EDDY_SEEDS")
         .ok()
@@ -36,9 +37,9 @@ fn calls_of(history: &History) -> Vec<Call> {
     std::mem::take(&mut key.calls)
 }
 
-/// Decides linearizability by brute force, independently of the checker. Each step tries every call
-/// whose real-time predecessors are already in the order. Unanswered calls (those without a return
-/// time) may be left out of the order.
+/// Decides linearizability by brute force, independently of the checker. The function builds an
+/// order one call at a time. A call can come next once all its real-time predecessors are in the
+/// order. Unanswered calls (those without a return time) may be left out of the order.
 pub(super) fn is_linearizable(calls: &[Call]) -> bool {
     assert!(
         calls.len() <= 64,
@@ -47,8 +48,9 @@ pub(super) fn is_linearizable(calls: &[Call]) -> bool {
     can_finish(calls, 0, NIL, &mut BTreeSet::new())
 }
 
-/// Returns whether the calls that are not in the bit set `done` can be ordered, starting from
-/// `value`.
+/// Returns whether the remaining calls can be ordered if the register currently holds `value`.
+/// `done` is the bit set of the calls that are already ordered. `dead_ends` caches the pairs of
+/// `done` and `value` that have failed.
 fn can_finish(
     calls: &[Call],
     done: u64,
@@ -77,7 +79,8 @@ fn can_finish(
     can_complete
 }
 
-/// Generates a variety of valid and invalid histories.
+/// Generates a variety of valid and invalid histories. Each history comes with its seed and its
+/// client configuration.
 fn histories() -> impl Iterator<Item = (u64, ClientConfig, History)> {
     (0..seed_count()).flat_map(|seed| {
         let clients = ClientConfig {
@@ -111,6 +114,7 @@ fn verdict_matches_brute_force() {
     let (mut valid, mut invalid) = (0, 0);
     for (seed, _, history) in histories() {
         let calls = calls_of(&history);
+        // Brute force is too slow if there are many unanswered calls.
         if calls.iter().filter(|call| call.returned.is_none()).count() > 6 {
             continue;
         }
@@ -140,7 +144,8 @@ fn atomic_register_history_is_linearizable() {
     }
 }
 
-/// A linearization is a proof that can be verified without the search.
+/// If the checker's search accepts a history, it returns a linearization. This test verifies that
+/// linearization directly, without trusting the search.
 #[test]
 fn linearization_is_legal_and_respects_real_time() {
     for (seed, _, history) in histories() {
@@ -179,8 +184,9 @@ fn linearization_is_legal_and_respects_real_time() {
     }
 }
 
-/// The sweep is a breadth-first search. It generates successor states with the same code as the
-/// depth-first search, but the two do not share their memoization or traversal order.
+/// The *sweep* is the checker's breadth-first search, and `search` is its depth-first search. The
+/// two generate successor states with the same code, but each has its own memoization and traversal
+/// order.
 #[test]
 fn sweep_agrees_with_depth_first_search() {
     for (seed, _, history) in histories() {
@@ -194,8 +200,9 @@ fn sweep_agrees_with_depth_first_search() {
     }
 }
 
-/// A relaxed sweep lets unanswered calls take effect more than once. If it rejects a history, the
-/// exact sweep (`ReuseLimit::Once`) must reject the history too.
+/// A *relaxed* sweep lets unanswered calls take effect more than once. Every `ReuseLimit` except
+/// `Once` relaxes the sweep. If a relaxed sweep rejects a history, the exact sweep (`Once`) must
+/// reject the history too.
 #[test]
 fn relaxed_sweep_has_no_false_rejections() {
     for (seed, _, history) in histories() {
@@ -211,8 +218,8 @@ fn relaxed_sweep_has_no_false_rejections() {
     }
 }
 
-/// The window is the short run of calls that an explanation shows. It must prove the violation by
-/// itself.
+/// A *window* is the short sequence of calls that the checker shows to explain a violation. The
+/// window must prove the violation without the rest of the history.
 #[test]
 fn window_is_invalid_from_every_initial_state() {
     let mut windows_checked = 0;
@@ -222,17 +229,18 @@ fn window_is_invalid_from_every_initial_state() {
         let Outcome::NotLinearizable(frontier) = search(&problem, [NIL], 1_000_000) else {
             continue;
         };
+        // The stuck call is the first answered call that the search could not linearize.
         let stuck = problem.required[frontier.layer as usize].call;
         let Some(window) = window::shortest(&calls, stuck) else {
             continue;
         };
+        // Brute force is too slow if there are many indeterminate calls.
         if window.indeterminate.len() > 6 {
             continue;
         }
         assert!(window.calls.contains(&stuck), "seed {seed}");
-        // Prepend a write that sets the initial state. The loop below tries each value that the
-        // clients use, plus one other value. A window at the start of the history is tried only
-        // from nil.
+        // Prepend a write that sets the initial state, and shift the window's calls by two time
+        // steps to make room for that write.
         let mut window_calls = vec![Call {
             op: RegisterOp::Write(NIL),
             invoked: 0,
@@ -251,6 +259,8 @@ fn window_is_invalid_from_every_initial_state() {
             returned: None,
             ..shift_call(call)
         }));
+        // If the window is at the start of the history, the only initial state is nil (symbol 0).
+        // Otherwise, also try each value that the clients use, and one value that they do not use.
         let max_state = if window.from_start {
             0
         } else {

@@ -19,14 +19,14 @@ pub(super) struct ClientConfig {
     pub processes: u64,
     /// The total number of operations.
     pub operations: usize,
-    /// Values are sampled from `0..values`.
+    /// The number of distinct values. Each value is sampled from `0..values`.
     pub values: i64,
-    /// The fraction of operations that are never answered. Half of these operations take effect,
-    /// some of them long after the client has timed out.
+    /// The fraction of operations that are never answered. Half of the unanswered operations still take effect,
+    /// sometimes long after the client has timed out.
     pub unanswered_fraction: f64,
     /// The probability that a timed-out operation takes effect a second time. This simulates a bug.
     pub reapply_probability: f64,
-    /// The probability that the next step starts an operation instead of advancing a pending one.
+    /// The probability that the simulation's next step starts a new operation instead of advancing a pending one.
     pub start_probability: f64,
 }
 
@@ -52,17 +52,17 @@ struct PendingOp {
 }
 
 enum Stage {
-    /// The operation will take effect. `will_reply` indicates whether the client will get a reply.
+    /// The operation has not taken effect yet, but it will. `will_reply` is true if the client will get a reply.
     Waiting { will_reply: bool },
     /// The operation has taken effect or failed, and the reply is in flight.
     Done(Kind, Value),
-    /// The operation will never take effect or be answered.
+    /// The request was lost, so the operation has no effect and gets no reply.
     Lost,
-    /// The operation will take effect although the client has given up.
+    /// The client has timed out, but the operation will still take effect.
     Late,
 }
 
-/// Simulates `clients` on one register, and returns a history for `key`.
+/// Simulates clients that access one register, and returns their history. `key` is the register's key in the history.
 pub(super) fn history(clients: ClientConfig, key: i64, seed: u64) -> History {
     let mut simulation = Simulation {
         rng: ChaCha8Rng::seed_from_u64(seed),
@@ -207,7 +207,7 @@ impl Simulation {
     }
 }
 
-/// Returns a copy of the history in which a random read returns a random value below `values`.
+/// Returns a copy of the history in which one random read has been changed to return a random value from `0..values`.
 /// Returns `None` if the history has no successful read.
 pub(super) fn corrupt_one_read(history: &History, values: i64, seed: u64) -> Option<History> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);

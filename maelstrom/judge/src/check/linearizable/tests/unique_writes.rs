@@ -1,5 +1,8 @@
-//! Tests `UniqueWrites`, the fast check for registers in which each value is written at most once,
-//! against a brute-force search.
+//! Compares `UniqueWrites` with a brute-force search. `UniqueWrites` is a fast linearizability check for registers in
+//! which each value is written at most once.
+//!
+//! A *call* is one operation on the register. A call is *unanswered* if it never returned, so it may or may not have
+//! taken effect.
 
 use expect_test::{Expect, expect};
 use rand::{RngExt, SeedableRng};
@@ -14,9 +17,11 @@ use crate::check::linearizable::problem::Call;
 use crate::check::linearizable::register::{self, NIL};
 use crate::check::linearizable::unique_writes::{UniqueWrites, Violation};
 
-/// Generates calls on a register, and returns them with the number of values. Apart from a few
-/// unanswered writes that are lost, each call takes effect between its invocation and its return.
-/// For half of the seeds, one read is then corrupted to return a random value.
+/// Generates random calls on a register. Returns the calls and a value count: all values in the calls are less than
+/// this count.
+///
+/// A few writes are lost, so they never return or take effect. Each of the remaining calls takes effect between its
+/// invocation and its return. For half of the seeds, one read is then changed to return a random value.
 fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let (mut state, mut next_value) = (NIL, 1);
@@ -32,9 +37,9 @@ fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
         next_value += Symbol::from(new_state == next_value);
         let is_lost = rng.random_bool(0.1) && op.written_value().is_some();
         state = if is_lost { state } else { new_state };
-        // Mix in the call's index and `end` (0 for the invocation, 1 for the return), so that no
-        // two events have the same time.
-        let timestamp = |time: usize, end: usize| (time * 10 + index) * 2 + end;
+        // Make every timestamp unique by including the call's index and `is_return` in it. `is_return` is 0 for the
+        // invocation and 1 for the return.
+        let timestamp = |time: usize, is_return: usize| (time * 10 + index) * 2 + is_return;
         calls.push(Call {
             op,
             invoked: timestamp(10 + index - rng.random_range(0..max_delay), 0),
@@ -54,7 +59,7 @@ fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
     (calls, next_value as usize + 1)
 }
 
-/// Returns the calls that were invoked before `end`. Calls that return later become unanswered.
+/// Returns the calls that were invoked before time `end`. A call that has not returned by then becomes unanswered.
 fn prefix_before(calls: &[Call], end: usize) -> Vec<Call> {
     let invoked_calls = calls.iter().filter(|call| call.invoked < end);
     let truncated = invoked_calls.map(|call| Call {
@@ -64,7 +69,8 @@ fn prefix_before(calls: &[Call], end: usize) -> Vec<Call> {
     truncated.collect()
 }
 
-/// Asserts that `order` is legal for a register and respects real time.
+/// Asserts that `order`, a list of indexes into `calls`, is a valid linearization. It must follow the register's
+/// semantics, respect real time, and include every answered call.
 fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
     let (mut state, mut latest_invocation) = (NIL, 0);
     for &call in order {
@@ -89,9 +95,8 @@ fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
     );
 }
 
-/// Asserts that the history is linearizable before the violating call returns, but not afterward.
-/// Also asserts that the calls in `violation.conflict`, the counterexample, are not linearizable by
-/// themselves.
+/// Asserts that the history stops being linearizable exactly when the violating call returns. Also asserts that the
+/// calls in `violation.conflict` are a counterexample: even without the other calls, they are not linearizable.
 fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
     let end = calls[violation.call]
         .returned
@@ -102,7 +107,8 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
         !is_linearizable(&prefix_before(calls, end + 1)),
         "seed {seed}"
     );
-    // The register must be able to hold each reported state just before the violating call returns.
+    // `violation.states` lists the values that the register could hold just before the violating call returns. Verify
+    // each value by appending a read that returns it.
     for &state in &violation.states {
         let last = Call {
             op: RegisterOp::Read(state),
@@ -125,8 +131,8 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
             .iter()
             .any(|call| call.op.written_value() == Some(value))
     };
-    // If a `cas` replaces a value whose writer is not part of the conflict, treat the `cas` as a
-    // write.
+    // A `cas` may expect a value that none of the conflict's calls wrote. Treat such a `cas` as a plain write, because
+    // the missing value alone would make the calls nonlinearizable.
     let counterexample = prefix_before(&conflict_calls, end + 1)
         .into_iter()
         .map(|call| Call {

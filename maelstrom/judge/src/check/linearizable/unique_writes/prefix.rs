@@ -1,11 +1,13 @@
-//! A prefix of a register's history, and its *blocks*: the groups of calls that must be contiguous
-//! in any linearization.
+//! Divides a prefix of a register's history into *blocks*, which are groups of calls that must be
+//! contiguous in any linearization.
 //!
-//! Each value is written at most once, by its *setter*. A block starts with a write or with the
-//! initial value, and follows the chain of compare-and-sets that replace one value with the next.
-//! It also contains the reads of these values. A call *needs* a value if the register must hold
-//! that value for the call to be legal. An *unanswered* call has not returned within the prefix, so
-//! it may or may not have taken effect.
+//! Each value is set by at most one call, the value's *setter*, which is a write or a
+//! compare-and-set. A block starts with a write or with the initial value. It continues with the
+//! chain of compare-and-sets that replace one value with the next. The block also contains the
+//! reads of all these values.
+//!
+//! A call *needs* a value if the register must hold that value for the call to be legal. An
+//! *unanswered* call has not returned within the prefix, so it may or may not have taken effect.
 
 use std::collections::BTreeSet;
 
@@ -16,8 +18,8 @@ use crate::check::linearizable::register::NIL;
 /// The calls that use one value.
 #[derive(Clone, Copy, Debug, Default)]
 struct ValueUses {
-    /// Whether an answered call observed the value, either directly or through a chain of
-    /// unanswered compare-and-sets.
+    /// Whether an answered call needs the value. The need may be indirect: the call needs a later
+    /// value, and a chain of unanswered compare-and-sets leads from this value to the later value.
     is_needed: bool,
     /// The read that returned first.
     first_read: Option<u32>,
@@ -32,13 +34,13 @@ pub struct Prefix<'a> {
     writes: &'a UniqueWrites<'a>,
     end: usize,
     values: Vec<ValueUses>,
-    /// The number of values that were definitely set.
+    /// The number of values whose setter definitely took effect.
     set_count: usize,
 }
 
 impl<'a> Prefix<'a> {
-    /// Determines which calls need each value, and which call replaced it. Returns a conflict if a
-    /// needed value was never set, or if two calls replaced the same value.
+    /// Determines which values are needed, and which call replaced each value. Returns a conflict
+    /// if a needed value was never set, or if two calls replaced the same value.
     pub fn new(writes: &'a UniqueWrites<'a>, end: usize) -> Result<Prefix<'a>, Conflict> {
         let mut prefix = Prefix {
             writes,
@@ -108,8 +110,8 @@ impl<'a> Prefix<'a> {
         }
     }
 
-    /// Records that a call needs a value. If an unanswered compare-and-set produced the value, the
-    /// previous value is needed too.
+    /// Records that a call needs a value. If the value's setter is an unanswered compare-and-set,
+    /// the setter must have taken effect, so the value that it replaced is needed too.
     fn mark_needed(&mut self, mut value: Symbol, mut call: usize) -> Result<(), Conflict> {
         while !std::mem::replace(&mut self.values[value as usize].is_needed, true) && value != NIL {
             let setter = self.writes.setters[value as usize];
@@ -133,7 +135,7 @@ impl<'a> Prefix<'a> {
         took_effect.then_some(setter)
     }
 
-    /// Returns the values of a block, starting at `first`.
+    /// Returns the values of the block that starts with the value `first`, in order.
     fn values_from(&self, first: Symbol) -> impl Iterator<Item = Symbol> + '_ {
         std::iter::successors(Some(first), |&value| {
             let next = self.values[value as usize].replaced_by?;
@@ -153,7 +155,7 @@ impl<'a> Prefix<'a> {
         let mut values_in_blocks = 0;
         if first_read.is_some() || replaced_by.is_some() {
             blocks.push(self.build_block(NIL, &mut values_in_blocks)?);
-            // No call sets the initial value, so it is not in `set_count`. Exclude it here too.
+            // `values_definitely_set` omits the initial value, so omit that value here too.
             values_in_blocks -= 1;
         }
         for value in 0..self.values.len() as Symbol {
@@ -169,10 +171,12 @@ impl<'a> Prefix<'a> {
         }
     }
 
-    /// Builds the block that starts with the value `first`, and adds its number of values to
-    /// `values_in_blocks`. Returns an error if the order of calls within the block contradicts real
-    /// time.
+    /// Builds the block that starts with the value `first`. Increases `values_in_blocks` by the
+    /// number of values in the block. Returns a conflict if the order of calls within the block
+    /// contradicts real time.
     fn build_block(&self, first: Symbol, values_in_blocks: &mut usize) -> Result<Block, Conflict> {
+        // A block records its earliest return and its latest invocation, each as a time and a call.
+        // These times are shifted by +1, which reserves time 0 for the initial value.
         let mut block = Block {
             first,
             last: first,
@@ -225,15 +229,17 @@ impl<'a> Prefix<'a> {
         Ok(())
     }
 
-    /// Explains why two blocks must each come before the other.
+    /// Returns the conflict for two blocks, each of which must come before the other.
     pub fn interleaving_conflict(&self, a: Block, b: Block) -> Conflict {
-        // Finds the two calls that force block `a` before block `b`. There are none if `a` is the
-        // block of the initial value, which comes first regardless of return times.
+        // Finds a call in `a` that returned before a call in `b` was invoked, which forces `a`
+        // before `b`. Returns `None` if `a` starts with the initial value, because that block comes
+        // first regardless of return times.
         let precedes = |a: &Block, b: &Block| Some(Precedes(a.returned.1?, b.invoked.1?));
         let linking_calls = |block: &Block| -> Vec<usize> {
             let calls = [block.returned.1, block.invoked.1];
-            // A missing call stands for the initial value. The conflict then includes the block's
-            // setters from the very start.
+            // In the block that starts with the initial value, a call may be `None`. Use the
+            // initial value in its place, so that the conflict includes the block's setters from
+            // the beginning.
             let values = calls.map(|call| call.map_or(NIL, |call| self.value(call)));
             let setters = self.setters_between(block.first, values);
             setters.chain(calls.into_iter().flatten()).collect()
@@ -273,8 +279,8 @@ impl<'a> Prefix<'a> {
         between.filter_map(|value| self.setter(value))
     }
 
-    /// Finds a cycle of calls in which each needs the value that the next one sets. `blocks`
-    /// contains the calls that are not on a cycle.
+    /// Returns the conflict for a cycle of compare-and-sets, in which each call needs the value
+    /// that the next call sets. The calls of such a cycle belong to none of the `blocks`.
     fn cycle_conflict(&self, blocks: &[Block]) -> Conflict {
         let mut is_visited = vec![false; self.values.len()];
         for block in blocks {
@@ -292,7 +298,7 @@ impl<'a> Prefix<'a> {
             let replaced = self
                 .setter(value)
                 .and_then(|setter| self.op(setter).required_value());
-            value = replaced.expect("a value that is written begins a block");
+            value = replaced.expect("a value outside all blocks was set by a compare-and-set");
         }
         let start = cycle.iter().position(|&other| other == value);
         let cycle = &cycle[start.expect("the chain of values contains a cycle")..];
@@ -303,8 +309,9 @@ impl<'a> Prefix<'a> {
         self.conflict(Reason::Cycle, &calls)
     }
 
-    /// Builds a conflict from `calls`, and adds a witness for each unanswered call. The witness
-    /// observed the unanswered call's value, which proves that the call took effect.
+    /// Builds a conflict from `calls`. For each unanswered call, the conflict also includes a
+    /// *witness*. The witness is a call that observed the unanswered call's value, and so proves
+    /// that the unanswered call took effect.
     fn conflict(&self, reason: Reason, calls: &[usize]) -> Conflict {
         let mut involved_calls = BTreeSet::new();
         for &call in calls {
@@ -322,7 +329,7 @@ impl<'a> Prefix<'a> {
             .filter_map(|&call| Some((self.returned(call)?, call)));
         Conflict {
             reason,
-            last_return: returns.max().expect("an answered call needs the others"),
+            last_return: returns.max().expect("a conflict includes an answered call"),
             calls: involved_calls,
         }
     }
@@ -354,6 +361,8 @@ impl<'a> Prefix<'a> {
         values
             .zip(0..)
             .for_each(|(value, position)| positions[value as usize] = position);
+        // The sort key of a call is `(position of its value, is_read, call)`. Each value's setter
+        // therefore comes before the reads of that value.
         let placed = (0..self.writes.calls.len()).filter_map(|call| {
             let op = self.op(call);
             match op.written_value() {

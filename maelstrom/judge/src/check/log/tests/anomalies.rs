@@ -1,17 +1,22 @@
 //! Tests each error type with a history that must be rejected and a similar history that must pass.
 //!
-//! A line of a history is `process outcome function value`. In a value, `"x"` is a key and `[0 7]`
-//! is message 7 at offset 0.
+//! Each line of a history has the form `process kind function value`, where the kind is `invoke`,
+//! `ok`, `fail` or `info`. Invocations may be omitted. In a value, `"x"` is a key, `[0 7]` is
+//! message 7 at offset 0, and a plain `7` is message 7 at an unknown offset.
 
 use super::{analysis, errors};
 use crate::check::{Analysis, Finding, Verdict};
 
+/// Asserts that the history `text` is invalid. `expected` lists the names of its errors, separated
+/// by spaces.
 fn assert_invalid(expected: &str, text: &str) {
     assert_eq!(errors(text), expected);
     let analysis = analysis(text);
     assert_eq!(analysis.verdict(), Verdict::Invalid);
     let has_proof = |finding: &Finding| !finding.operations.is_empty();
     let findings = analysis.findings();
+    // `empty-transaction-graph` means that nothing was tested, so that finding has no operations to
+    // cite.
     let is_graph_empty = expected.contains("empty-transaction-graph");
     assert!(
         is_graph_empty || findings.iter().all(has_proof),
@@ -97,6 +102,7 @@ fn unread_message_is_lost_if_later_message_was_read() {
     );
 }
 
+/// In the invalid history, the poll of key `"y"` proves that the `info` transaction took effect.
 #[test]
 fn indeterminate_send_is_lost_only_if_it_took_effect() {
     let poll = r#"1 ok poll [[:poll {"x" [[1 8]], "y" [[0 1]]}]]"#;
@@ -194,6 +200,8 @@ fn transaction_must_send_in_log_order() {
     assert_valid(&txn(r#"[:send "x" [0 7]] [:send "x" [1 8]]"#));
 }
 
+/// In the first history, another process's message lies between the two messages of a transaction.
+/// In the second history, that message has moved to the end of the log.
 #[test]
 fn interleaved_sends_are_reported_but_valid() {
     let history = r#"0 ok txn [[:send "x" [0 7]] [:send "x" [2 9]]]
@@ -230,8 +238,8 @@ fn poll_before_send_is_invalid() {
 
 #[test]
 fn real_time_cycle_through_transaction_is_detected() {
-    // Process 1 polls the message of process 0, and then sends a message that process 2 polls. But
-    // process 2 completes before process 0 begins.
+    // Process 1 polls the message from process 0, and then sends a message that process 2 polls. If
+    // process 2 completes before process 0 begins, these dependencies form a cycle.
     let history = |polls_first| {
         let (before, after) = if polls_first {
             (POLL, SEND)
@@ -281,6 +289,9 @@ fn transactions_may_send_to_two_keys_in_opposite_orders() {
     );
 }
 
+/// If no operation depends on another, the history tests nothing, and the checker rejects it. A
+/// successful operation followed by any other operation is enough, because that creates a real-time
+/// dependency.
 #[test]
 fn history_without_dependencies_is_invalid() {
     assert_invalid(
@@ -308,7 +319,9 @@ fn acked_message_must_eventually_be_polled() {
     assert_valid("0 info send [[:send \"x\" 7]]\n 1 ok poll [[:poll {}]]\n 1 ok poll [[:poll {}]]");
 }
 
-/// Returns the errors of a history in which every assignment seeks to the beginning.
+/// Sets `seek-to-beginning?` on every `assign` operation of a history, and returns the history's
+/// errors. A process that performs such an `assign` is a *final reader*: it reads its logs from the
+/// beginning.
 fn errors_with_seeking(text: &str) -> Vec<&'static str> {
     let entries = super::history(text);
     let entries = entries.iter().cloned().map(|mut operation| {
@@ -331,12 +344,13 @@ fn final_reader_must_receive_every_acked_message() {
     let errors =
         |polls: &str| errors_with_seeking(&format!("{send_and_poll}\n{assignment}{polls}"));
     assert_eq!(errors(&empty_poll.repeat(3)), ["unreached"]);
-    // After only two empty polls, the message may still arrive.
+    // A reader has reached the end of a log after three empty polls. After only two, the message
+    // may still arrive.
     assert!(errors(&empty_poll.repeat(2)).is_empty());
     let nonempty_poll = "\n2 ok poll [[:poll {\"x\" [[0 7]]}]]";
     assert!(errors(&[&empty_poll.repeat(3), nonempty_poll].concat()).is_empty());
     assert!(errors(&[nonempty_poll, &empty_poll.repeat(3)].concat()).is_empty());
-    // The reader does not have to receive a message that was sent after it started.
+    // The reader does not have to receive a message that was sent after the reader's `assign`.
     let assigned_before_send = format!("{assignment}\n{send_and_poll}{}", empty_poll.repeat(3));
     assert!(errors_with_seeking(&assigned_before_send).is_empty());
 }

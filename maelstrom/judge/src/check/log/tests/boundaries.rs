@@ -1,8 +1,9 @@
-//! Tests edge cases of the log checker: jumps in a log that are not errors, histories that cannot
-//! be checked, and the measurement of consumer lag.
+//! Tests edge cases of the checker for Kafka-style logs: legal jumps between offsets, histories
+//! that cannot be checked, and the measurement of consumer lag.
 //!
-//! A line of a history is `process outcome function value`. In a value, `"x"` is a key and `[0 7]`
-//! is message 7 at offset 0.
+//! Each line of a history has the form `process outcome function value`. In a value, `"x"` is a key
+//! and `[0 7]` is message 7 at offset 0. A process's *position* in a key is the offset that it last
+//! polled or sent.
 
 use std::time::Duration;
 
@@ -10,8 +11,8 @@ use super::{analysis, errors};
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
-/// Returns a history with three messages, followed by `rest`. Process 1 has polled the first
-/// message, and process 2 has polled all three.
+/// Returns a history in which process 0 sends three messages. Process 2 polls all three, and
+/// process 1 polls only the first. The lines in `rest` come next.
 fn after_first_poll(rest: &str) -> String {
     format!(
         r#"0 ok send [[:send "x" [0 7]]]
@@ -32,6 +33,8 @@ fn gaps_between_offsets_are_not_skips() {
     assert_eq!(errors(&history), "");
 }
 
+/// After an `assign`, process 1 jumps from offset 0 to offset 2. The jump is an error only if `"x"`
+/// has certainly remained assigned to the process.
 #[test]
 fn reassigned_key_keeps_its_poll_position() {
     let errors_after_assign = |kind: &str, keys: &str| {
@@ -91,8 +94,8 @@ fn send_with_unknown_offset_is_not_ordered() {
 #[test]
 fn offset_conflict_is_resolved_as_in_maelstrom() {
     // Messages 3 and 4 were both seen at offset 1. Maelstrom keeps the first element of the Clojure
-    // set #{3 4}, which is 4. Message 3 then has no position in the log, so polling it cannot be a
-    // backward step.
+    // set `#{3 4}`, which is 4, and treats message 3 as having no offset. After a poll of offset 2,
+    // a poll of message 4 is therefore a step backward, but a poll of message 3 is not.
     let history = |message| {
         format!(
             r#"0 ok send [[:send "x" [0 1]]]
@@ -114,8 +117,9 @@ fn offset_conflict_is_resolved_as_in_maelstrom() {
 
 #[test]
 fn duplicate_does_not_cause_false_lost_write() {
-    // Message 7 is at offsets 0 and 2, and message 8 is at offset 1. A read of message 7 therefore
-    // does not prove that the reader moved past message 8.
+    // Message 8 is at offset 1, and nobody polls it. A poll of a later message would normally prove
+    // that message 8 was lost. The poll of message 7 at offset 2 does not prove this, because
+    // message 7 is also at offset 0.
     let history = r#"0 info txn [[:send "x" [1 8]] [:send "y" [0 1]]]
                      0 ok send [[:send "x" [0 7]]]
                      1 ok poll [[:poll {"x" [[2 7]], "y" [[0 1]]}]]"#;
@@ -125,6 +129,8 @@ fn duplicate_does_not_cause_false_lost_write() {
 #[test]
 fn uncheckable_history_is_reported_as_unknown() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
+    // Each case is a second line for the history, and a part of the expected explanation. The
+    // second line's completion has index 3, so explanations call it "operation 3".
     let cases = [
         (
             r#"1 ok poll [[:poll {"x" [[0 7] [1 8]]}]]"#,
@@ -155,6 +161,8 @@ fn uncheckable_history_is_reported_as_unknown() {
     }
 }
 
+/// Maelstrom's checker crashes if polls list a key (here `"y"`) but never return a message for it.
+/// The verdict is then unknown, and the results also include Eddy's own verdict.
 #[test]
 fn log_is_checked_even_if_maelstrom_would_crash() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
@@ -172,6 +180,8 @@ fn log_is_checked_even_if_maelstrom_would_crash() {
     }
 }
 
+/// A node may return `[message offset]` instead of `[offset message]`. The explanation points out
+/// this mistake only if the polled pairs, when swapped, match the sends.
 #[test]
 fn reversed_pairs_hint_requires_matching_sends() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
@@ -210,8 +220,9 @@ fn send_without_completion_may_take_effect() {
 
 #[test]
 fn lag_is_measured_from_ack_to_poll_start() {
-    // Each line stands for an invocation and a completion, and these events are 1 s apart. The
-    // second message is acknowledged at 3 s, and the last poll that misses it begins at 8 s.
+    // Each line expands to an invocation and a completion. These events happen 1 s apart, starting
+    // at 0 s. The second message is therefore acknowledged at 3 s, and the last poll that misses it
+    // begins at 8 s.
     let history = r#"0 ok send [[:send "x" [0 7]]]
                      0 ok send [[:send "x" [1000000000000 8]]]
                      1 ok assign ["x"]

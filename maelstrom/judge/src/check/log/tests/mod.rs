@@ -1,4 +1,4 @@
-//! Helpers for the log checker's tests, which run on small example histories.
+//! Helpers for testing the log checker on small example histories.
 
 mod anomalies;
 mod boundaries;
@@ -13,8 +13,8 @@ use crate::history::{History, Kind, Operation, Process};
 
 /// Parses a history from lines of the form `process kind f value`.
 ///
-/// If a completion has no invocation, one is inserted directly before it. The *n*th entry happens
-/// at *n* seconds.
+/// If a completion has no invocation, an invocation is inserted directly before it. The entries are
+/// one second apart, starting at time 0.
 pub(super) fn history(text: &str) -> History {
     let mut history = History::default();
     let mut pending = Vec::new();
@@ -56,7 +56,8 @@ fn append(history: &mut History, mut operation: Operation) {
     history.push(operation);
 }
 
-/// Checks a history, and asserts that the error counts, the results map and the explanation agree.
+/// Runs the checker on a history and returns the analysis. Asserts that the EDN results and the
+/// explanation are consistent with the analysis's verdict and errors.
 pub(super) fn analysis(text: &str) -> LogAnalysis {
     let analysis = check(&history(text));
     let (results, explanation) = (analysis.to_edn(), analysis.explanation());
@@ -80,8 +81,8 @@ pub(super) fn analysis(text: &str) -> LogAnalysis {
     analysis
 }
 
-/// Returns the error types in a history. Each is formatted as `name`, or as `name*count` if it
-/// occurs more than once.
+/// Returns the types of errors that the checker finds in a history, separated by spaces. A type
+/// that occurs once is formatted as `name`, and a type that occurs more often as `name*count`.
 pub(super) fn errors(text: &str) -> String {
     let analysis = analysis(text);
     let errors = analysis.errors().iter().map(|(error, count)| match count {

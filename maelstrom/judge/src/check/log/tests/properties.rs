@@ -1,10 +1,12 @@
-//! Property tests on random histories. The simulated log is either correct or has a single bug.
+//! Property tests for the checker of Kafka-style logs. Each test simulates one log per key, and
+//! checks the resulting history. The logs are either correct or have a single bug.
 
 use proptest::prelude::*;
 
 use super::errors;
 
-/// An action of a process: send to a key, or poll up to `limit` of a key's messages.
+/// An action of a client process. It either sends a message to a key's log, or polls up to `limit`
+/// messages from that log.
 #[derive(Clone, Debug)]
 enum Action {
     Send {
@@ -30,9 +32,11 @@ fn actions() -> impl Strategy<Value = Vec<Action>> {
     prop::collection::vec(action, 1..40)
 }
 
-/// Runs the actions sequentially and returns the history. The *n*th message of each log is at
-/// offset `offset_of(n)`. At the end, process 9 polls all messages. The logs are correct if
-/// `offset_of` is increasing.
+/// Runs the actions sequentially and returns the history as text. At the end, an extra process
+/// (number 9) polls all messages.
+///
+/// The *n*th message of each log gets the offset `offset_of(n)`. The logs are correct if
+/// `offset_of` is strictly increasing.
 fn simulate(actions: &[Action], offset_of: impl Fn(usize) -> usize) -> String {
     let mut lines = Vec::new();
     let mut log_lengths = [0usize; 2];
@@ -100,7 +104,7 @@ proptest! {
 
     #[test]
     fn polled_message_without_send_makes_verdict_unknown(actions in actions(), dropped_send in any::<prop::sample::Index>()) {
-        // Drop one send, so that the polls return a message that was never sent.
+        // Remove one send from the history, so that polls return a message that was never sent.
         let text = simulate(&actions, |n| n);
         let lines: Vec<&str> = text.lines().collect();
         let sends: Vec<usize> =

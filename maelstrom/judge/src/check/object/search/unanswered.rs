@@ -1,6 +1,13 @@
-//! Explores the states that sequences of unanswered calls can reach. An unanswered call got no
-//! response, so it may or may not have taken effect. A *path* is one such sequence, represented by
-//! the configuration (search state) in which it ends.
+//! The part of the linearizability search that tries unanswered calls. An *unanswered* call got no
+//! response, so it may or may not have taken effect.
+//!
+//! The search *places* calls into a linearization, one after another. A *configuration* consists of
+//! the calls placed so far and the resulting state of the object. Its *layer* is the index of the
+//! first answered call that has not been placed. A *move* is a configuration that the search can
+//! try next.
+//!
+//! A *path* is a sequence of unanswered calls. It is represented by the configuration in which it
+//! ends.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -8,22 +15,23 @@ use std::rc::Rc;
 use super::{Configuration, Frame, Search, UsedCalls};
 use crate::check::object::Model;
 
-/// The search budget is counted in configurations, and this many `Model::step` results for
-/// unanswered calls count as one configuration. Most of these results are known states.
+/// The search budget is measured in configurations. A *step* applies one unanswered call to a
+/// state, and usually produces no new configuration. This constant is the number of steps that the
+/// budget counts as one configuration.
 const STEPS_PER_CONFIGURATION: usize = 16;
 
-/// A breadth-first exploration of the sequences of unanswered calls from one configuration.
+/// A breadth-first exploration of the paths that start at one configuration.
 pub(super) struct UnansweredPaths<S> {
-    /// The number of unanswered calls in each of `current_paths`.
+    /// The number of unanswered calls in each current path.
     length: usize,
-    /// The paths that are extended next.
+    /// The paths to extend next.
     current_paths: Vec<Configuration<S>>,
     /// For each state reached so far, the sets of unanswered calls that lead to it.
     reached: BTreeMap<Rc<S>, Vec<UsedCalls>>,
 }
 
 impl<S: Clone + Ord> UnansweredPaths<S> {
-    /// Starts an exploration with the empty sequence.
+    /// Starts an exploration with a single, empty path.
     pub(super) fn starting_at(config: &Configuration<S>) -> UnansweredPaths<S> {
         let mut start = config.clone();
         start.new_calls.clear();
@@ -36,8 +44,8 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
 }
 
 impl<M: Model> Search<'_, M> {
-    /// Extends each of the frame's paths by one unanswered call, and adds the moves that become
-    /// possible to `frame.moves`. Returns whether any path remains to be extended.
+    /// Extends each path of `frame` (an entry of the search stack) by one unanswered call. Adds any
+    /// newly possible moves to `frame.moves`. Returns whether the paths can be extended further.
     pub(super) fn extend_paths(
         &mut self,
         frame: &mut Frame<M::State>,
@@ -66,6 +74,7 @@ impl<M: Model> Search<'_, M> {
                 };
                 let position = self.call_index.unanswered[call as usize].call;
                 let op = self.calls[position].op;
+                // If an equal answered call is still pending, that call must be placed first.
                 if self
                     .unplaced_calls(config)
                     .any(|other| (self.are_equal)(self.op(other), op))
@@ -84,6 +93,7 @@ impl<M: Model> Search<'_, M> {
                             return false;
                         }
                     }
+                    // Skip a state that an earlier path reached with a subset of these calls.
                     let reached = paths.reached.get(&state);
                     if reached
                         .is_some_and(|reached| reached.iter().any(|other| used.includes(other)))
@@ -107,7 +117,7 @@ impl<M: Model> Search<'_, M> {
                     let (layer, placed) = (next_config.layer, next_config.placed.len());
                     let next = self.place_reads(next_config);
                     // If the unanswered call made a pending read legal, this path ends. The main
-                    // search continues from here.
+                    // search takes over at the resulting configuration.
                     if (next.layer, next.placed.len()) != (layer, placed) {
                         frame.moves.push(next);
                         continue;
@@ -128,9 +138,12 @@ impl<M: Model> Search<'_, M> {
         !paths.current_paths.is_empty()
     }
 
-    /// Returns the unanswered calls whose result in one of `states` differs from their result in
-    /// most states. Only these calls are worth appending to a path (see `UsualEffects`). Returns
-    /// `None` if that cache cannot narrow down the calls.
+    /// Returns the unanswered calls that have an unusual result in either of the two `states`. A
+    /// call's *usual* result is the one that it has in most states. Only calls with an unusual
+    /// result are worth appending to a path, as module `effects` explains.
+    ///
+    /// Returns `None` if the candidates cannot be narrowed down. The caller must then try every
+    /// call.
     fn calls_with_unusual_result(
         &mut self,
         layer: u32,

@@ -1,13 +1,14 @@
-//! Tracks which unanswered calls are *used* in a configuration (a state of the linearizability
-//! search). An unanswered call got no response, and it is used if the search assumes that it has
-//! taken effect.
+//! Tracks the *used* calls of a configuration. A *configuration* is a state of the linearizability
+//! search. A call that got no response is *unanswered*, and may or may not have taken effect. If
+//! the configuration assumes that such a call has taken effect, the call is *used*.
 
 use std::rc::Rc;
 
 use crate::check::object::call_index::{CallIndex, UnansweredCall};
 
-/// A set of used calls. Equal calls form a group and are used in invocation order, so the set only
-/// needs one `(group, count)` pair per group. The pairs are sorted by group.
+/// A set of used calls. Unanswered calls with equal operations form a *group*. The search uses the
+/// calls of a group in invocation order, so the set only needs to store one `(group, count)` pair
+/// per group. The pairs are sorted by group.
 ///
 /// Every configuration on the search stack holds one of these sets, so the pairs are
 /// reference-counted to save memory.
@@ -40,9 +41,11 @@ impl UsedCalls {
         })
     }
 
-    /// Returns each group's next unused call, in invocation order. `layer` identifies the answered
-    /// call that the search must linearize next, and calls that were invoked after that call
-    /// returned are omitted.
+    /// Returns the calls that the search may use next, as indices into `CallIndex::unanswered`, in
+    /// invocation order. Each group contributes at most one call: its next unused call.
+    ///
+    /// `layer` identifies the next answered call that the search must linearize. An unanswered call
+    /// is a candidate only if it was invoked before that answered call returned.
     pub fn candidates(&self, call_index: &CallIndex, layer: u32) -> Vec<u32> {
         let mut calls: Vec<u32> = (0..)
             .zip(&call_index.groups)

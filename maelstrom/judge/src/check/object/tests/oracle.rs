@@ -1,4 +1,5 @@
-//! Compares the search with a brute-force search that tries every order.
+//! Compares the linearizability checker with a brute-force search that tries every order of the
+//! calls.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -13,9 +14,12 @@ const HISTORY_COUNT: u64 = 3000;
 /// A FIFO queue of small numbers.
 struct Queue;
 
-/// An operation on a queue or multiset. `Ok(item)` adds an item, and `Err(response)` removes one.
-/// The response is `None` if the call was never answered, and `Some(None)` if there was no item to
-/// remove.
+/// An operation on a queue or multiset. `Result` serves only as a two-variant enum here: `Ok(item)`
+/// adds an item, and `Err(response)` removes an item. The response is one of:
+///
+/// - `Some(Some(item))` if the call removed `item`.
+/// - `Some(None)` if there was no item to remove.
+/// - `None` if the call was never answered.
 type QueueOp = Result<u8, Option<Option<u8>>>;
 
 impl Model for Queue {
@@ -40,6 +44,7 @@ impl Model for Queue {
         vec![next]
     }
 
+    /// Returns whether the `unanswered` operation could have influenced the result of `op`.
     fn may_explain(&self, unanswered: &QueueOp, op: &QueueOp) -> bool {
         match (unanswered, op) {
             (Ok(item), Err(response)) => response.is_none_or(|response| response == Some(*item)),
@@ -83,7 +88,8 @@ impl Model for Bag {
     }
 }
 
-/// Tries every order of the remaining calls.
+/// Returns whether the `remaining` calls can be linearized, starting from `state`. Tries every
+/// order.
 fn is_linearizable<M: Model>(model: &M, state: &M::State, remaining: &[&Call<M::Op>]) -> bool {
     let Some(first_return) = remaining.iter().filter_map(|call| call.returned).min() else {
         return true;
@@ -98,11 +104,11 @@ fn is_linearizable<M: Model>(model: &M, state: &M::State, remaining: &[&Call<M::
         })
 }
 
-/// Generates random calls on an object. Each call takes effect between its invocation and its
-/// return. Some calls are never answered, and some histories have one corrupted result.
+/// Generates a random history of calls for `model`. Each call takes effect between its invocation
+/// and its return. Some calls are never answered, and some histories have one corrupted result.
 ///
-/// `request` samples an operation, `respond` fills in its correct result in a given state, and
-/// `corrupt` replaces that result with a random one.
+/// `request` samples an operation. `respond` fills in the operation's correct result for a given
+/// state. `corrupt` replaces that result with a random result.
 fn generate_calls<M: Model<Op: Clone>>(
     model: &M,
     rng: &mut ChaCha8Rng,
@@ -153,7 +159,8 @@ fn generate_calls<M: Model<Op: Clone>>(
     calls
 }
 
-/// Compares the verdicts on one history, and returns whether the history is linearizable.
+/// Asserts that both of the checker's entry points, `linearize` and `judge`, agree with the
+/// brute-force search on one history. Returns whether the history is linearizable.
 fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
     model: &M,
     calls: &[Call<M::Op>],
@@ -176,6 +183,7 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
                     !states.is_empty(),
                     "{order:?} is not a linearization of {calls:#?}"
                 );
+                // The order must respect real time.
                 let later = order[position..]
                     .iter()
                     .filter_map(|&later| calls[later].returned);
@@ -194,6 +202,8 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
             assert!(!expected, "{calls:#?}");
             assert_eq!(outcome, Outcome::Stuck(stuck));
             assert!(counterexample.contains(&stuck));
+            // The calls in the counterexample must be enough to rule out a linearization, even if
+            // all other calls are treated as unanswered.
             let relaxed_calls: Vec<_> = (0..calls.len())
                 .map(|call| Call {
                     returned: calls[call]
@@ -213,6 +223,8 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
     expected
 }
 
+/// Compares the verdicts on many random histories. `peek` returns the item that a removal yields in
+/// a given state.
 fn assert_queue_matches_brute_force<M: Model<Op = QueueOp, State: Debug>>(
     model: &M,
     peek: impl Fn(&M::State) -> Option<u8>,
@@ -238,6 +250,7 @@ fn assert_queue_matches_brute_force<M: Model<Op = QueueOp, State: Debug>>(
         let calls = generate_calls(model, &mut rng, request, respond, corrupt);
         valid_count += u64::from(assert_matches_brute_force(model, &calls));
     }
+    // Both verdicts must be common, or else the comparison proves little.
     assert!(
         (HISTORY_COUNT / 4..HISTORY_COUNT * 9 / 10).contains(&valid_count),
         "{valid_count} are valid"
@@ -259,6 +272,7 @@ fn register_verdicts_match_brute_force() {
     let mut valid_count = 0;
     for seed in 0..HISTORY_COUNT {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        // An operation on the register is a pair `(is_write, value)`.
         let op = |rng: &mut ChaCha8Rng| (rng.random_bool(0.5), rng.random_range(0..4));
         let respond = |state: &u32, &(is_write, value): &(bool, u32)| {
             (is_write, if is_write { value } else { *state })

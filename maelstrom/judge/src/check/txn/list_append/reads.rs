@@ -1,5 +1,8 @@
-//! Finds the list anomalies that need no cycle search, because they are evident from a single read
-//! or from the order of the appends to a single key.
+//! Finds the list-append anomalies that need no cycle search. Each of them is evident from a single
+//! read, or from the order of the appends to a single key.
+//!
+//! A *step* is the index of a micro-operation within its transaction. A *node* is the index of a
+//! transaction, which also identifies the transaction in the dependency graph.
 
 use std::collections::BTreeMap;
 
@@ -43,13 +46,15 @@ pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, anomalies: &mut An
 struct Read<'a, 'h> {
     txns: &'a Transactions<'h>,
     txn: &'a Transaction<'h>,
+    /// The position of the read in the history: its transaction and its step.
     access: Access,
     micro_op: &'a MicroOp<'h>,
+    /// The list that was read.
     elements: &'h [Value],
 }
 
 impl Read<'_, '_> {
-    /// Creates an anomaly example for this read.
+    /// Describes this read as an example of an anomaly, for the checker's report.
     fn build_example(
         &self,
         extra_fields: Vec<(&str, Value)>,
@@ -59,8 +64,8 @@ impl Read<'_, '_> {
         Example::for_read(self.txns, self.txn, read, extra_fields, reason)
     }
 
-    /// Reports this read if it contains an element that its own transaction appends later. Returns
-    /// whether it does.
+    /// Reports this read if it returned an element that the same transaction appends only later.
+    /// Returns `true` if the read was reported.
     fn check_future_read(&self, anomalies: &mut Anomalies) -> bool {
         let mut later_appends = self.txn.writes().filter(|(step, micro_op)| {
             *step > self.access.step()
@@ -79,8 +84,8 @@ impl Read<'_, '_> {
     }
 
     fn check_duplicates(&self, list: &ListVersions<'_>, anomalies: &mut Anomalies) {
-        // If all reads agree, a read can have duplicates only if the key's longest read has
-        // duplicates.
+        // A key is *disputed* if some read is not a prefix of the key's longest read. If the key is
+        // not disputed and its longest read has no duplicates, then no read has duplicates.
         if !list.is_disputed && !list.has_duplicates {
             return;
         }
@@ -100,7 +105,7 @@ impl Read<'_, '_> {
         }
     }
 
-    /// Reports each element of this read whose append failed (G1a).
+    /// Reports each element of this read that was appended by a failed transaction (G1a).
     fn check_aborted_read(&self, list: &ListVersions<'_>, anomalies: &mut Anomalies) {
         if !list.has_failed_appends {
             return;
@@ -122,8 +127,9 @@ impl Read<'_, '_> {
         }
     }
 
-    /// Reports this read if its last element came from another transaction that went on to append
-    /// more to the same key (G1b).
+    /// Reports this read if it observed an intermediate state of another transaction (G1b). That is
+    /// the case if the other transaction appended the last element of the read, and then appended
+    /// more to the same key.
     fn check_intermediate_read(&self, versions: &Versions<'_>, anomalies: &mut Anomalies) {
         let Some(last) = self.elements.last() else {
             return;
@@ -133,6 +139,7 @@ impl Read<'_, '_> {
             return;
         };
         let writer = &self.txns.all[append.node()];
+        // For an append, `is_external` means that it is its transaction's last append to the key.
         if !writer.is_failed() && !writer.micro_ops[append.step()].is_external {
             anomalies.add(Anomaly::G1b, || {
                 let (op, index) = (writer.operation.to_edn(), writer.operation.index);
@@ -157,8 +164,8 @@ struct ExpectedList<'h> {
 }
 
 impl ExpectedList<'_> {
-    /// Returns whether `list` matches the expected contents, or ends with them if the prefix is
-    /// unknown.
+    /// Returns whether `list` equals the expected elements. If the transaction has not read the
+    /// list yet, `list` only has to end with those elements.
     fn matches(&self, list: &[Value]) -> bool {
         let prefix_len = list.len().checked_sub(self.elements.len());
         prefix_len.is_some_and(|prefix_len| {
@@ -178,12 +185,15 @@ impl ExpectedList<'_> {
 /// Finds a read that is inconsistent with the transaction's own earlier reads and appends.
 ///
 /// A read of `nil` counts as a read of the empty list. Elle, Jepsen's transaction checker, has used
-/// this rule since 0.2.7. Maelstrom 0.2.4 uses an older Elle, which permits any list after `nil`.
+/// this rule since version 0.2.7. Maelstrom 0.2.4 uses an older Elle, in which a read of `nil` puts
+/// no constraint on the next read.
 fn check_internal_consistency<'h>(
     txns: &Transactions<'h>,
     txn: &Transaction<'h>,
     anomalies: &mut Anomalies,
 ) {
+    // For a read, `is_external` means that it is its transaction's first access to the key. Such a
+    // read has nothing earlier to contradict.
     if txn.reads().all(|(_, read)| read.is_external) {
         return;
     }
@@ -203,9 +213,10 @@ fn check_internal_consistency<'h>(
                 let read = (micro_op, format_list(micro_op.value));
                 Example::for_read(txns, txn, read, vec![("expected", expected)], reason)
             });
-            // Report only the first contradiction, because later reads prove nothing. But continue
-            // if the key was last read as `nil`. The older Elle sees no contradiction in that case
-            // and may report a later read, which this checker must report too.
+            // Normally, stop at the first contradiction, because later reads then prove nothing.
+            // The exception is a read that contradicts only an earlier read of `nil`. The older
+            // Elle accepts such a read and may report a later one instead. Continue in that case,
+            // so that this checker reports the later read too.
             if !expected_list.was_read || !expected_list.elements.is_empty() {
                 return;
             }
@@ -221,7 +232,8 @@ fn ellipsis() -> Value {
     Value::Symbol("...".into())
 }
 
-/// Reports two reads of the key that diverge: neither list is a prefix of the other.
+/// Reports a pair of divergent reads of `key`, if there is one. Two reads diverge if neither list
+/// is a prefix of the other.
 fn find_incompatible_orders(
     txns: &Transactions<'_>,
     key: Key,
@@ -244,7 +256,8 @@ fn find_incompatible_orders(
     }
 }
 
-/// Finds dirty updates: committed appends that follow a failed append in a list.
+/// Finds dirty updates. A dirty update is a committed append whose element follows the element of a
+/// failed append in the same list.
 fn find_dirty_updates(
     txns: &Transactions<'_>,
     key: Key,

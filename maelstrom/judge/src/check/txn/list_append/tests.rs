@@ -1,5 +1,6 @@
-//! Tests the checker for transactions on lists. `[:append x 1]` appends 1 to the list at key `x`,
-//! and `[:r x [1 2]]` is a read of `x` that returned `[1 2]`.
+//! Tests the checker for list-append transactions. `[:append x 1]` appends 1 to the list at key
+//! `x`, and `[:r x [1 2]]` is a read of `x` that returned `[1 2]`. A transaction succeeds unless it
+//! starts with `fail` (aborted) or `info` (unknown outcome).
 
 use expect_test::expect;
 
@@ -15,7 +16,8 @@ fn check_under(model: &str, history: &History) -> TxnAnalysis {
     check(history, &models(&[model]))
 }
 
-/// Asserts that concurrent transactions have exactly these anomalies under serializability.
+/// Runs the serializability checker on `txns`, which are all concurrent. Asserts that the checker
+/// reports exactly `anomalies`.
 #[track_caller]
 fn assert_anomalies(txns: &[&str], anomalies: &[&str]) {
     assert_reports(&check_under("serializable", &concurrent(txns)), anomalies);
@@ -75,6 +77,7 @@ fn write_skew_is_g2_and_allowed_under_snapshot_isolation() {
     );
     let permitted = check_under("snapshot-isolation", &concurrent(&skew));
     assert_reports(&permitted, &[]);
+    // `not` holds the weakest models that the history violates, even if they were not requested.
     assert!(permitted.boundary().not.contains("repeatable-read"));
 }
 
@@ -97,6 +100,7 @@ fn lost_update_requires_read_before_write() {
         &concurrent(&[first, "[[:append x 2] [:r x nil]]"]),
     );
     assert!(!blind.anomaly_types().contains(&"lost-update"));
+    // This transaction appends again after its read, so it does read before it writes.
     let second = "[[:append x 2] [:r x nil] [:append x 3]]";
     let with_later_append = check_under("cursor-stability", &concurrent(&[first, second]));
     assert!(with_later_append.anomaly_types().contains(&"lost-update"));
@@ -104,6 +108,7 @@ fn lost_update_requires_read_before_write() {
 
 #[test]
 fn g1a_requires_write_that_definitely_failed() {
+    // These two transactions keep the dependency graph from being empty.
     let others = ["[[:append y 1]]", "[[:r y [1]]]"];
     assert_anomalies(
         &[&others[..], &["fail [[:append x 1]]", "[[:r x [1]]]"]].concat(),
@@ -179,14 +184,15 @@ fn internal_inconsistency_is_detected() {
         &[initial_write, "[[:r x [1]] [:append x 2] [:r x [1 2]]]"],
         &[],
     );
-    // Before its first read, a transaction can predict only the end of the list, which consists of
-    // its own appends.
+    // A transaction that has not read a list yet does not know how the list begins. But the list
+    // must end with the transaction's own appends.
     assert_anomalies(
         &[initial_write, "[[:append x 2] [:r x [1]]]"],
         &["internal"],
     );
     assert_anomalies(&[initial_write, "[[:append x 2] [:r x [1 2]]]"], &[]);
-    // A key that changes between two reads is also read skew.
+    // If a key changes between two reads of one transaction, the checker also reports read skew
+    // (G-single).
     assert_anomalies(
         &[initial_write, "[[:r x nil] [:r x [1]]]"],
         &["G-single-item", "internal"],
@@ -195,8 +201,9 @@ fn internal_inconsistency_is_detected() {
 
 #[test]
 fn unread_appends_are_ordered_last() {
-    // No read returns element 2 of x, so its append is ordered after every read of x. A reader that
-    // sees the same transaction's append to y then shows read skew.
+    // No read returns element 2 of x, so the transaction that appends it must come after every read
+    // of x. That transaction also appends to y. A reader that sees this append to y, but misses
+    // element 2 of x, has read skew.
     let (first, skew) = ("[[:append x 1]]", "[[:append x 2] [:append y 1]]");
     let (reads, consistent_reads) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
     assert_anomalies(&[first, skew, reads], &["G-single-item"]);
@@ -221,6 +228,8 @@ fn verdict_is_unknown_if_transactions_share_no_key() {
 
 #[test]
 fn never_appended_element_aborts_analysis_if_reads_agree() {
+    // No transaction appends 7. Maelstrom's checker crashes on this history, so the verdict is
+    // unknown.
     let phantom = check_under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]"]),
@@ -230,6 +239,7 @@ fn never_appended_element_aborts_analysis_if_reads_agree() {
     let expected = expect!["nobody appended 7 to key x, which was read as [1 7]"];
     expected.assert_eq(&phantom.explanation().expect("an explanation"));
 
+    // If the reads also disagree about the order, the history is invalid.
     let disputed = concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]", "[[:r x [7 1]]]"]);
     let disputed = check_under("serializable", &disputed);
     assert_eq!(disputed.verdict(), Verdict::Invalid);
@@ -244,6 +254,8 @@ fn malformed_transaction_makes_verdict_unknown() {
     }
 }
 
+/// The lost update also forms a G-single cycle. The explanation mentions that cycle, but does not
+/// describe it.
 #[test]
 fn explanation_only_names_cycle_caused_by_lost_update() {
     let history = concurrent(&[

@@ -1,8 +1,10 @@
 //! Infers the version order of lists: the order in which elements were appended to each key.
 //!
-//! The order is taken from the *longest list* that any read of the key returned. A *version* is a
-//! prefix of that list, and is identified by its length. A *step* is one read or append of a
-//! transaction.
+//! The order is taken from the key's *longest list*, which is the longest result of any read of
+//! that key. A *version* is a prefix of that list, and is identified by its length.
+//!
+//! A *step* is one read or append within a transaction. An `Access` identifies a step, and a `Node`
+//! identifies a transaction (a node of the dependency graph).
 
 use std::collections::BTreeMap;
 
@@ -14,7 +16,8 @@ use crate::history::Kind;
 /// The marker for an unknown list length.
 const UNKNOWN_LENGTH: u32 = u32::MAX;
 
-/// Returns the elements of a read's result, or `None` if it is not a list. `nil` is the empty list.
+/// Returns the elements of a read's result, or `None` if the result is not a list. `nil` counts as
+/// the empty list.
 pub fn as_list(value: &Value) -> Option<&[Value]> {
     match value {
         Value::Nil => Some(&[]),
@@ -30,9 +33,10 @@ pub struct ListVersions<'h> {
     /// For each element of the longest list, the append that wrote it, or `None` if no transaction
     /// appended it.
     writers: Vec<Option<Access>>,
-    /// Every appended element with its append, sorted by element.
+    /// Every appended element, paired with the step that appended it. The pairs are sorted by
+    /// element.
     appends: Vec<(&'h Value, Access)>,
-    /// The indices into the longest list, sorted by element.
+    /// All indices of `elements`, sorted by the element at each index.
     sorted_indices: Vec<u32>,
     /// The committed reads, each with the list length that it observed, sorted by length.
     readers: Vec<(u32, Access)>,
@@ -44,8 +48,8 @@ pub struct ListVersions<'h> {
     pub has_failed_appends: bool,
     /// Whether some read is not a prefix of the longest list.
     pub is_disputed: bool,
-    /// The shortest two reads that diverge (neither is a prefix of the other), each with its
-    /// transaction.
+    /// Two reads that *diverge*, which means that neither is a prefix of the other. Each read is
+    /// paired with its transaction. If several pairs diverge, this is the shortest pair.
     pub incompatible_reads: Option<[(&'h [Value], Node); 2]>,
 }
 
@@ -73,8 +77,9 @@ impl<'h> ListVersions<'h> {
             .map(|reader| reader.1)
     }
 
-    /// Returns the length of the version that a read observed, or `None` if its last element is not
-    /// in the longest list. If that element appears several times, its last position is used.
+    /// Returns the length of the version that a read observed. This is the version that ends with
+    /// the read's last element. Returns `None` if that element is not in the longest list. If the
+    /// element appears there several times, its last position is used.
     fn length_of(&self, read: &[Value]) -> Option<u32> {
         let Some(last) = read.last() else {
             return Some(0);
@@ -87,9 +92,11 @@ impl<'h> ListVersions<'h> {
         (element(position) == last).then_some(position + 1)
     }
 
-    /// Sorts the appends, locates them in the longest list, and yields each append with the list's
-    /// length before that append. An element that was never read is ordered after the whole longest
-    /// list, so its append gets the full length.
+    /// Sorts the appends, and locates them in the longest list. Calls `record_length` with each
+    /// append and the length of the list before that append.
+    ///
+    /// An element that was never read is ordered after the whole longest list. The length before
+    /// its append is therefore the length of the longest list.
     fn index_appends(
         &mut self,
         txns: &Transactions<'h>,
@@ -151,8 +158,8 @@ pub struct Versions<'h> {
 }
 
 impl<'h> Versions<'h> {
-    /// Returns an error message if an element was appended to one list more than once. A read
-    /// cannot distinguish between such appends.
+    /// Returns an error message if an element was appended to one list more than once. This is an
+    /// error because a read does not show which of the appends it observed.
     pub fn describe_duplicate_append(&self, txns: &Transactions<'h>) -> Option<String> {
         let mut keys = self.keys.iter().zip(&txns.keys);
         keys.find_map(|(list, key)| {
@@ -248,7 +255,7 @@ impl<'h> Versions<'h> {
         (length != UNKNOWN_LENGTH).then_some(length as usize)
     }
 
-    /// Returns the append that wrote `last`, the last element that `read` returned.
+    /// Returns the append that wrote the last element of a read's result. `last` is that element.
     pub fn writer_of_last(&self, read: Access, key: Key, last: &Value) -> Option<Access> {
         let key = self.key(key);
         match self.length(read) {
@@ -257,8 +264,8 @@ impl<'h> Versions<'h> {
         }
     }
 
-    /// Returns an error message if all reads of a key agree on its order, but contain a *phantom*:
-    /// an element that no transaction appended.
+    /// Returns an error message if a key's list contains a *phantom*: an element that no
+    /// transaction appended. Keys whose reads diverge are skipped.
     pub fn describe_phantom_element(&self, txns: &Transactions<'h>) -> Option<String> {
         let consistent_keys = self
             .keys()

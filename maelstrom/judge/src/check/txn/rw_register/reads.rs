@@ -1,4 +1,5 @@
-//! Finds the register anomalies that need no cycle search, because a single read reveals them.
+//! Finds the register anomalies that a single read reveals. These anomalies need no search for
+//! dependency cycles.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +11,15 @@ use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
 use crate::check::txn::words::format_transaction;
 use crate::edn::Value;
 
-/// Adds all non-cycle anomalies to `anomalies`. Returns a remark if transactions read a value that
-/// no transaction wrote. Maelstrom does not treat such a read as an anomaly, because the value may
-/// predate the history.
+/// Adds all non-cycle anomalies to `anomalies`.
+///
+/// Returns a note for the user if some read returned a value that no transaction wrote. Maelstrom
+/// does not treat such a read as an anomaly, because the value may predate the history.
 pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String> {
-    // If several transactions wrote a value, prefer a transaction that did not fail.
+    // Map each (key, value) pair to the write that produced it. If there are several such writes,
+    // prefer a write whose transaction did not fail. An `Access` identifies a write by its
+    // transaction index (`node`, as in the dependency graph) and its position within that
+    // transaction (`step`).
     let mut writes: BTreeMap<(Key, &Value), Access> = BTreeMap::new();
     for (node, txn) in txns.all.iter().enumerate() {
         for (step, micro_op) in txn.writes() {
@@ -51,8 +56,8 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String
     ))
 }
 
-/// Reports a read of another transaction's write if the writer failed (an aborted read, G1a), or if
-/// the writer later overwrote its own value (an intermediate read, G1b).
+/// Checks a read that observed another transaction's write. Reports an aborted read (G1a) if the
+/// writer failed. Reports an intermediate read (G1b) if the writer later overwrote the value.
 fn check_aborted_or_intermediate_read(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
@@ -61,6 +66,7 @@ fn check_aborted_or_intermediate_read(
     anomalies: &mut Anomalies,
 ) {
     let writer = &txns.all[write.node()];
+    // A write is *external* if it is its transaction's last write to the key.
     let (anomaly, reason) = if writer.is_failed() {
         (Anomaly::G1a, "wrote that value and failed")
     } else if !writer.micro_ops[write.step()].is_external {
@@ -80,11 +86,12 @@ fn check_aborted_or_intermediate_read(
     });
 }
 
-/// Finds a read that differs from the transaction's own last read or write of the key.
+/// Reports a read that contradicts its own transaction. A read must return the value that the
+/// transaction most recently read or wrote for that key.
 ///
-/// This includes a key that was first read as `nil` and then as another value. Elle, Jepsen's
-/// transaction checker, has reported that case since 0.2.7. Maelstrom 0.2.4 uses an older Elle,
-/// which permits any value after `nil`.
+/// It is also a contradiction to read `nil` from a key and then read another value. Elle, Jepsen's
+/// transaction checker, reports that case in version 0.2.7 and later. Maelstrom 0.2.4 uses an older
+/// Elle, which permits any value after `nil`.
 fn check_internal_consistency(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
@@ -107,9 +114,10 @@ fn check_internal_consistency(
                     reason,
                 )
             });
-            // Report only the first contradiction, because later reads prove nothing. But continue
-            // if the expected value was `nil`. The older Elle sees no contradiction in that case
-            // and may report a later read, which this checker must report too.
+            // Stop at the first contradiction, because later reads add no evidence. But continue if
+            // the expected value was `nil`. Maelstrom's older Elle accepts the current read in that
+            // case, and may report a later read instead. This checker must report that later read
+            // too.
             if !expected.is_nil() {
                 return;
             }

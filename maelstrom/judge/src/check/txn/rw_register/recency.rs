@@ -1,27 +1,31 @@
 //! Uses real time to infer the order in which a register's values (versions) were written.
 //!
-//! Suppose that every transaction sees all writes that completed before it began. Then the version
-//! that one transaction read or wrote is no newer than the version that any later transaction
-//! reads. Elle, Jepsen's transaction checker, calls this assumption "linearizable keys".
+//! Suppose that every transaction sees all writes that completed before it began. Elle, Jepsen's
+//! transaction checker, calls this assumption "linearizable keys". Now let T1 and T2 access the
+//! same register, and let T1 complete before T2 begins. Then every version that T2 reads or writes
+//! is at least as new as the last version that T1 read or wrote.
 
 use super::versions::{external_reads, external_writes};
 use crate::check::txn::order;
 use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;
 
-/// For each pair of versions that real time orders, yields the key, the earlier version, the later
-/// version, and the history indices of the two transactions that prove the order. Pairs that follow
-/// by transitivity are omitted.
+/// Calls `yield_pair` for each pair of versions whose order follows from real time. The arguments
+/// are the key, the earlier version, the later version, and the history indices of the two
+/// transactions that prove the order. Pairs that follow by transitivity are omitted.
 pub fn for_each_successor<'h>(
     txns: &Transactions<'h>,
     mut yield_pair: impl FnMut(Key, &'h Value, &'h Value, [usize; 2]),
 ) {
-    // For each register, the time span of each transaction that accessed it, and the first and last
-    // version that the transaction read or wrote.
+    // Two parallel lists, with one element for each transaction that accessed a register. The first
+    // list holds the history indices at which the transaction began and completed. The second list
+    // holds the first and last versions that the transaction read or wrote.
     type Accesses<'h> = (Vec<(usize, Option<usize>)>, Vec<[&'h Value; 2]>);
     let mut registers: Vec<Accesses<'h>> = vec![Default::default(); txns.keys.len()];
     for (_, txn) in txns.committed() {
         let span = (txn.start_entry().index, Some(txn.operation.index));
+        // A read is external if it is the transaction's first access to the key. A write is
+        // external if it is the transaction's last write to the key.
         for (_, micro_op) in external_reads(txn).chain(external_writes(txn)) {
             let (spans, versions) = &mut registers[micro_op.key as usize];
             match versions.last_mut().filter(|_| spans.last() == Some(&span)) {

@@ -14,7 +14,8 @@ fn check_under(model: &str, history: &History) -> TxnAnalysis {
     check(history, &models(&[model]))
 }
 
-/// Asserts that concurrent transactions have exactly these anomalies under serializability.
+/// Asserts that checking `txns` for serializability finds exactly `anomalies`. All transactions run
+/// concurrently.
 #[track_caller]
 fn assert_anomalies(txns: &[&str], anomalies: &[&str]) {
     assert_reports(&check_under("serializable", &concurrent(txns)), anomalies);
@@ -105,8 +106,9 @@ fn version_cycle_is_reported_and_discards_version_order() {
     assert_anomalies(&cycle, &["G1c", "cyclic-versions"]);
     assert_anomalies(&["[[:r x nil] [:w x 1]]", "[[:r x 1] [:w x 2]]"], &[]);
 
-    // A version cycle also discards the inferred order of all other keys, except that their initial
-    // versions come first. So the G2 on key y disappears.
+    // If any key has a version cycle, the checker discards the inferred version order of all keys.
+    // It then knows only that each key's initial version comes first. The G2 on key y depends on
+    // the inferred order, so it is no longer reported.
     let lost_update = ["[[:w y 1]]", "[[:r y 1] [:w y 2]]", "[[:r y 1] [:w y 3]]"];
     assert_anomalies(&lost_update, &["G2-item", "lost-update"]);
     assert_anomalies(

@@ -13,25 +13,28 @@ use crate::check::txn::graph::Access;
 use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
 use crate::edn::Value;
 
-/// Returns a transaction's external reads: its reads of keys that it had not accessed before.
+/// Returns a transaction's external reads: the reads that are its first access to a key. Each read
+/// is paired with its position in the transaction.
 pub fn external_reads<'a, 'h>(
     txn: &'a Transaction<'h>,
 ) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
     txn.reads().filter(|(_, read)| read.is_external)
 }
 
-/// Returns a transaction's external writes: its last write to each key.
+/// Returns a transaction's external writes: its last write to each key. Each write is paired with
+/// its position in the transaction.
 pub fn external_writes<'a, 'h>(
     txn: &'a Transaction<'h>,
 ) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
     txn.writes().filter(|(_, write)| write.is_external)
 }
 
-/// The reads or the writes of one key, each with the version that it read or wrote. The list is
-/// sorted by version once it is complete.
+/// A list of either the reads or the writes of one key. Each element pairs a version with an
+/// `Access`, which identifies the transaction and the position in it. `Versions::infer` sorts the
+/// list by version.
 type Accesses<'h> = Vec<(&'h Value, Access)>;
 
-/// Returns the accesses to a version.
+/// Returns the accesses to a version. `accesses` must be sorted.
 fn accesses_to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h Value, Access)] {
     let start = accesses.partition_point(|access| access.0 < version);
     let end = accesses.partition_point(|access| access.0 <= version);
@@ -43,8 +46,9 @@ fn accesses_to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h
 struct Register<'h> {
     writers: Accesses<'h>,
     readers: Accesses<'h>,
-    /// The direct predecessors of each version. Each predecessor is stored with the two operations
-    /// that observed the earlier and the later version.
+    /// Maps each version to its direct predecessors. Each predecessor maps to the history indices
+    /// of two transactions that prove the order. The first transaction accessed the earlier
+    /// version, and the second accessed the later version. They may be the same transaction.
     predecessors: BTreeMap<&'h Value, BTreeMap<&'h Value, [usize; 2]>>,
 }
 
@@ -53,17 +57,19 @@ struct Register<'h> {
 pub struct Versions<'h>(Vec<Register<'h>>);
 
 impl<'h> Versions<'h> {
-    /// Infers the version order. A cycle of versions is reported as an anomaly, and the inferred
-    /// order of all keys is then discarded.
+    /// Infers the version order. If the versions of any key form a cycle, this reports an anomaly
+    /// and discards the order for all keys.
     ///
-    /// If `use_real_time` is set, a version that one transaction read or wrote also precedes the
-    /// version read by any later transaction.
+    /// If `use_real_time` is set, real time also orders versions. Suppose that transaction A
+    /// completes before transaction B begins. The version that A read or wrote then precedes the
+    /// version that B read.
     pub fn infer(
         txns: &Transactions<'h>,
         use_real_time: bool,
         anomalies: &mut Anomalies,
     ) -> Versions<'h> {
         let mut registers = vec![Register::default(); txns.keys.len()];
+        // `node` identifies the transaction, which is a node of the dependency graph.
         for (node, txn) in txns.committed() {
             for (step, read) in external_reads(txn) {
                 let readers = &mut registers[read.key as usize].readers;
@@ -75,8 +81,8 @@ impl<'h> Versions<'h> {
                     .writers
                     .push((write.value, Access::new(node, step)));
                 // If this transaction also read the key, the version that it read precedes the
-                // version that it wrote. It has at most one external read of the key, which is then
-                // the last entry of `readers`.
+                // version that it wrote. A transaction has at most one external read per key, so
+                // that read would be the last element of `readers`.
                 let read = register.readers.last().filter(|read| read.1.node() == node);
                 let version = read.map(|read| read.0).filter(|value| !value.is_nil());
                 if let Some(version) = version.filter(|&version| version != write.value) {
@@ -134,7 +140,8 @@ impl<'h> Versions<'h> {
         predecessors.into_iter().flat_map(BTreeMap::keys).copied()
     }
 
-    /// Returns an error message if some version was read and has several writers.
+    /// Returns an error message if a version is ambiguous: it was read, and several transactions
+    /// wrote it.
     pub fn describe_ambiguous_version(&self, txns: &Transactions<'h>) -> Option<String> {
         self.0.iter().zip(&txns.keys).find_map(|(register, key)| {
             let was_read = |value: &Value| !accesses_to(&register.readers, value).is_empty();
@@ -155,7 +162,8 @@ impl<'h> Versions<'h> {
     }
 }
 
-/// Returns the strongly connected components of a key's version order that contain a cycle.
+/// Returns the groups of versions that form cycles in a key's version order. Each group is a
+/// strongly connected component with more than one version.
 fn cyclic_components<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
     let mut versions = Interner::default();
     let mut links = Vec::new();
@@ -174,8 +182,9 @@ fn cyclic_components<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
     cycles.collect()
 }
 
+/// Describes a cycle of versions for the anomaly report.
 fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Example {
-    // Follow predecessors until a version repeats.
+    // Follow predecessors until a version repeats. Each edge is `(older, newer, operations)`.
     let (mut steps, mut newer) = (Vec::new(), cycle[0]);
     while steps.iter().all(|(_, visited, _)| *visited != newer) {
         let mut predecessors = register.predecessors[newer].iter();
@@ -197,6 +206,7 @@ fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Exam
     }
     operations.sort_unstable();
     operations.dedup();
+    // `wfr` stands for "writes follow reads".
     let sources = ["initial-state", "wfr-keys"].map(Value::keyword);
     let edn = Value::map([
         ("key", key.clone()),

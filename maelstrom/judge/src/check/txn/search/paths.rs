@@ -1,32 +1,36 @@
-//! Searches a directed graph for cycles through given *links* (edges). A *pivot* is one of these
-//! given links, and a cycle must contain at least one pivot. For example, a search for `G-single`
-//! uses the anti-dependencies as pivots.
+//! Searches a directed graph for cycles that contain at least one *pivot*. The pivots are edges
+//! that the caller selects. For example, a search for `G-single` anomalies uses the anti-dependency
+//! edges as pivots. Every edge is a pair `(source, target)` of node indices.
 
 use std::collections::VecDeque;
 
 use crate::check::txn::components::Components;
 
-/// The maximum number of links that one `PathFinder` visits while it looks for a shorter cycle.
+/// The maximum number of edges that a `PathFinder` visits in all its searches together. Beyond this
+/// limit, it stops looking for shorter cycles.
 const MAX_LINKS_VISITED: usize = 1_000_000;
 
-/// Returns the `pivots` that lie on a cycle. A pivot lies on a cycle if its target reaches its
-/// source through `links`.
+/// Returns the `pivots` that lie on a cycle. A pivot lies on a cycle if `links` contains a path
+/// from the pivot's target back to its source.
 ///
-/// The function first sorts the strongly connected components of `links` topologically. A pivot
-/// whose target comes after its source in that order cannot lie on a cycle. If the nodes are
-/// transactions in chronological order, this eliminates nearly all pivots. The remaining pivots are
-/// handled in batches of 128, with one bit per pivot. Each bit starts at its pivot's target and is
-/// propagated along the links, to see whether it reaches the pivot's source. Only the components
-/// between the batch's first target and its last source are visited.
+/// The function first sorts the strongly connected components of `links` topologically. If a
+/// pivot's target comes after its source in that order, there can be no path back. This test
+/// eliminates nearly all pivots if the nodes are transactions in chronological order.
 ///
-/// This takes O(links × pivots / 128) time in the worst case. It takes O(links + pivots) if the two
-/// ends of each pivot are close in the topological order. That is the case for transactions that
-/// access the same key at about the same time.
+/// The remaining pivots are checked in batches of 128, with one bit per pivot. Each bit starts at
+/// its pivot's target and spreads along the edges. The pivot lies on a cycle if the bit reaches the
+/// pivot's source. Only part of the topological order is visited for a batch: the components from
+/// its earliest target to its latest source.
+///
+/// The function takes O(edges × pivots / 128) time in the worst case. It takes O(edges + pivots)
+/// time if the two ends of each pivot are close in the topological order. They are close if they
+/// are transactions that access the same key at about the same time.
 pub fn pivots_on_cycles(
     node_count: usize,
     pivots: &[(usize, usize)],
     links: &[(usize, usize)],
 ) -> Vec<(usize, usize)> {
+    // The components are numbered in topological order.
     let component_of = Components::from_edges(node_count, links.iter().copied()).component_of;
     let mut component_links: Vec<(usize, usize)> = links
         .iter()
@@ -68,16 +72,19 @@ pub fn pivots_on_cycles(
 
 /// Reusable state for repeated breadth-first searches in one graph.
 pub struct PathFinder {
+    /// For each node, the targets of its outgoing edges.
     links: Vec<Vec<usize>>,
-    /// For each node, its predecessor and the number of the last search that reached it.
+    /// For each node, a pair `(parent, search number)`. The number identifies the last search that
+    /// reached the node, and `parent` is the node's predecessor in that search.
     parents: Vec<(usize, usize)>,
+    /// The number of searches so far, which is also the number of the current search.
     search_count: usize,
-    /// The total number of links followed.
+    /// The number of edges that all searches together have visited.
     links_visited: usize,
 }
 
 impl PathFinder {
-    /// Builds a graph of `node_count` nodes from its links.
+    /// Builds a graph with `node_count` nodes and the given edges.
     pub fn new(node_count: usize, edges: impl Iterator<Item = (usize, usize)>) -> PathFinder {
         let mut links = vec![Vec::new(); node_count];
         edges.for_each(|(first, second)| links[first].push(second));
@@ -89,9 +96,9 @@ impl PathFinder {
         }
     }
 
-    /// Returns the shortest cycle that contains one of the `pivots` and satisfies `is_acceptable`.
-    /// Each pivot must lie on some cycle. If `MAX_LINKS_VISITED` is exceeded, returns the shortest
-    /// cycle found so far.
+    /// Returns the nodes of the shortest cycle that contains one of the `pivots` and satisfies
+    /// `is_acceptable`. The caller must pass only pivots that lie on some cycle. If the searches
+    /// exceed `MAX_LINKS_VISITED`, this method returns the shortest cycle found so far.
     pub fn shortest_cycle(
         &mut self,
         pivots: impl Iterator<Item = (usize, usize)>,
@@ -111,7 +118,8 @@ impl PathFinder {
         best
     }
 
-    /// Returns the shortest path, including both ends, if it has at most `max_nodes` nodes.
+    /// Returns the nodes of the shortest path from `start` to `end`, including both ends. Returns
+    /// `None` if there is no path with at most `max_nodes` nodes.
     fn shortest_path(&mut self, start: usize, end: usize, max_nodes: usize) -> Option<Vec<usize>> {
         self.search_count += 1;
         self.parents[start] = (start, self.search_count);
@@ -151,7 +159,8 @@ mod tests {
 
     #[test]
     fn pivots_are_checked_correctly_across_batches() {
-        // Use more pivots than fit into one batch. Every third target links back to the source.
+        // There are more pivots than fit into one batch. Each pivot leads from node 0 to another
+        // node, and every third of those nodes has an edge back to node 0.
         let n = 600;
         let pivots: Vec<_> = (1..n).map(|i| (0, i)).collect();
         let links: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (i, 0)).collect();

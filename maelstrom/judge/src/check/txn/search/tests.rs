@@ -1,5 +1,9 @@
-//! Tests the cycle search on small dependency graphs. A *link* is an edge `(from, to, relation)`,
-//! and `Rw` is an anti-dependency.
+//! Tests the cycle search on small dependency graphs, whose nodes are transactions.
+//!
+//! A *link* is an edge `(from, to, relation)`. The relation is a write dependency (`Ww`), a read
+//! dependency (`Wr`), an anti-dependency (`Rw`) or real-time precedence (`Realtime`). A cycle's
+//! *class* has two parts. Its `Shape` is the anomaly, such as G0 or G2. Its `Order` says whether
+//! the cycle uses only data dependencies, or also process or real-time edges.
 
 use proptest::prelude::*;
 
@@ -65,7 +69,8 @@ fn shortest_cycle_is_reported() {
 
 #[test]
 fn implied_classes_are_omitted() {
-    // A G-single and a G2 through the same transactions.
+    // Nodes 0 and 1 form a G-single, and nodes 1 and 2 form a G2. G-single is the more severe class
+    // and implies G2, so only the G-single is reported.
     let links = [(0, 1, Rw), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
     assert_eq!(find_classes(3, &links), [(Shape::GSingle, Order::Data, 2)]);
     // A G0 does not imply a G2, so both are reported.
@@ -78,8 +83,9 @@ fn implied_classes_are_omitted() {
 
 #[test]
 fn g0_detour_does_not_separate_anti_dependencies() {
-    // The anti-dependencies 0 → 1 and 1 → 3 are adjacent, which makes a G2. The detour 1 → 2 → 1
-    // would separate them, but must not turn the cycle into a G-nonadjacent.
+    // The cycle 0 → 1 → 3 → 0 is a G2, because its two anti-dependencies are adjacent. Inserting
+    // the G0 cycle 1 → 2 → 1 would separate them, but would visit node 1 twice. The search must not
+    // report that walk as a G-nonadjacent.
     let links = [(0, 1, Rw), (1, 2, Ww), (2, 1, Ww), (1, 3, Rw), (3, 0, Ww)];
     assert_eq!(
         find_classes(4, &links),
@@ -98,8 +104,8 @@ fn each_component_is_searched_separately() {
 
 #[test]
 fn all_relations_of_a_link_are_considered() {
-    // Each transaction overwrote a value that the other had read, and the first had ended before
-    // the second began.
+    // Each of two transactions overwrote a value that the other had read (write skew). In addition,
+    // transaction 0 ended before transaction 1 began.
     let skew = [(0, 1, Rw), (0, 1, Realtime), (1, 0, Rw)];
     assert_eq!(
         find_classes(2, &skew),
@@ -154,7 +160,8 @@ prop_compose! {
             0..24,
         ),
     ) -> Graph {
-        // The real-time order is acyclic.
+        // Real time cannot form a cycle, so keep a real-time link only if it leads to a higher
+        // node.
         let keeps_time_acyclic = |link: &(_, _, _)| link.2 != Realtime || link.0 < link.1;
         graph(7, &links.into_iter().filter(keeps_time_acyclic).collect::<Vec<_>>())
     }
@@ -171,7 +178,8 @@ proptest! {
             prop_assert!(all.contains(class), "{class:?} is not among {all:?}");
         }
         for class in &all {
-            // The search may miss a G-nonadjacent (a long fork) that overlaps a G0 or G1c cycle.
+            // The search is allowed to miss a G-nonadjacent cycle (also called a long fork) if that
+            // cycle overlaps a G0 or G1c cycle.
             let is_hidden_fork = class.shape == Shape::GNonadjacent
                 && found.iter().any(|found| found.shape <= Shape::G1c);
             let is_implied = found.iter().any(|found| found.implies(*class));

@@ -1,6 +1,7 @@
-//! Tests the history formats of other tools and of hand-written files. The cases are in the text
-//! files in this directory. Each case has a header line, `| name | model | options | verdict |
-//! expected text`, followed by the history.
+//! Tests that the checker understands histories from other tools, and hand-written histories.
+//!
+//! The test cases are in the text files in this directory. Each case is a header line followed by a
+//! history. The header has the form `| name | model | options | verdict | expected text`.
 
 use super::*;
 use crate::edn;
@@ -11,9 +12,11 @@ struct Case {
     name: String,
     model: &'static NamedModel,
     options: Options<'static>,
+    /// The history's vocabulary: what its field names, types and operation names mean.
     dialect: Dialect,
     expected_verdict: String,
-    /// A fragment that the explanation or a remark must contain.
+    /// Text that must appear in the checker's explanation or in one of its remarks (notes for the
+    /// user).
     expected_text: String,
     /// The content of the history file.
     text: String,
@@ -61,7 +64,7 @@ fn cases() -> Vec<Case> {
     cases
 }
 
-/// Applies an option of `eddy check`, given by its name without the leading `--`.
+/// Applies one command-line option of `eddy check`. `option` is the name without the leading `--`.
 fn apply_option(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Dialect) {
     match (option, value, value.split_once('=')) {
         ("initial", ..) => options.initial = parse_initial_value(value),
@@ -88,12 +91,13 @@ fn apply_option(option: &str, value: &str, options: &mut Options<'_>, dialect: &
     }
 }
 
+/// `eddy check` infers how to read a file, and prints the equivalent options. Strict mode forbids
+/// inference, so this test passes only if the printed options are complete.
 #[test]
 fn printed_options_reproduce_verdict_in_strict_mode() {
     let mut failures = Vec::new();
     for case in cases().into_iter().filter(|case| !case.options.strict) {
         let transcript = Transcript::read_in(&case.dialect, case.text.as_bytes()).unwrap();
-        // These are the options that `eddy check` prints to describe how it read the file.
         let printed_options = case.model.dialect(&transcript, &case.options);
         let (mut options, mut dialect) = (case.options.clone(), Dialect::default());
         options.strict = true;
@@ -118,6 +122,7 @@ fn printed_options_reproduce_verdict_in_strict_mode() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
+/// Parses the value of `--initial` as EDN. A bare word or invalid EDN is taken as a string.
 fn parse_initial_value(value: &str) -> Value {
     match edn::parse(value) {
         Ok(Value::Symbol(_)) | Err(_) => value.into(),
@@ -146,7 +151,7 @@ fn third_party_formats_get_expected_verdicts() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// Returns the remarks on a history.
+/// Checks the history in `text`, and returns the checker's remarks, one per line.
 fn remarks_for(model: &str, text: &str, options: &Options<'_>) -> String {
     let transcript = Transcript::read(text.as_bytes()).expect(text);
     let analysis = find(model)
@@ -155,6 +160,8 @@ fn remarks_for(model: &str, text: &str, options: &Options<'_>) -> String {
     analysis.remarks().join("\n")
 }
 
+/// If the checker makes an assumption, a remark must state the assumption or name the option that
+/// overrides it.
 #[test]
 fn remarks_mention_assumption_or_overriding_option() {
     for (model, text, expected_fragment) in [

@@ -1,4 +1,4 @@
-//! Tests that each model rejects its violations and accepts similar valid histories.
+//! Tests that each model rejects invalid histories and accepts similar valid ones.
 
 mod forms;
 mod oracle;
@@ -8,9 +8,12 @@ use super::*;
 use crate::check::Verdict;
 use crate::check::tests::history;
 
-/// Returns the verdict on a sequence of operations, written as `f argument -> result` and separated
-/// by semicolons. The operations run one after another, each on its own process. The result `?`
-/// means indeterminate, `failed` means failed, and an omitted result echoes the argument.
+/// Checks a sequence of operations against `model`, and returns the verdict.
+///
+/// Operations are separated by semicolons, and each has the form `function argument -> result`.
+/// They run one after another, each on its own process. The result `?` marks an operation with an
+/// unknown outcome, and `failed` marks one that definitely failed. If the result is omitted, the
+/// operation succeeds and returns its argument.
 fn verdict(model: &str, operations: &str) -> Verdict {
     check(model, operations, &Options::default()).verdict()
 }
@@ -151,7 +154,7 @@ fn models_distinguish_valid_from_invalid_histories() {
 
 #[test]
 fn model_and_operation_aliases_are_resolved() {
-    // Every history is invalid. An unrecognized operation name would make the verdict unknown
+    // Each history is invalid. If an alias were not recognized, the verdict would be unknown
     // instead.
     for (model, operations) in [
         ("FIFO_Queue", "enq 1; push 2; Poll nil -> 2"),
@@ -248,6 +251,8 @@ fn options_affect_the_verdict() {
         strict_nil: true,
         ..Options::default()
     };
+    // By default, a read of `nil` is valid in every state. With `strict_nil`, such a read means
+    // that the register was empty.
     assert_eq!(verdict("register", "write 1; read nil"), Verdict::Valid);
     assert_eq!(
         check("register", "write 1; read nil", &strict_nil_options).verdict(),
@@ -322,8 +327,9 @@ fn unseen_message_verdict_notes_final_poll_assumption() {
         assert_eq!(analysis.verdict(), Verdict::Invalid);
         analysis.remarks().concat()
     };
-    // If the poll returns only the first message, the second is merely unseen. If it returns only
-    // the second, it skipped the first, which is an anomaly regardless of any assumption.
+    // If the poll returns only message 5, message 6 is *unseen*. That is an anomaly only under the
+    // assumption that the final polls read everything, so a remark states the assumption. If the
+    // poll returns only message 6, it has skipped message 5, which is always an anomaly.
     assert!(remarks("[0 5]").contains("assumed to end with polls"));
     assert_eq!(remarks("[1 6]"), "");
 }

@@ -18,10 +18,12 @@ use crate::history::{Kind, Operation, Process};
 
 static OPERATION_TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 invoke read nil"));
 
-/// Generates a history of fewer than eight operations, each by its own process. `operation` samples
-/// a function and its argument. `apply_operation` applies an operation to the object and returns
-/// the operation's result. In half of the histories, one operation is chosen to be faulty. If it is
-/// a read or a dequeue, its result comes from `wrong_result`.
+/// Generates a history of two to seven operations, each with its own process. `sample_request`
+/// returns a random function name and argument. `apply_operation` applies an operation to the
+/// object under test, and returns the result.
+///
+/// In half of the histories, one operation is chosen to be faulty. If that operation is a read or a
+/// dequeue, its result comes from `wrong_result`.
 fn generate(
     rng: &mut ChaCha8Rng,
     operation: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
@@ -30,8 +32,8 @@ fn generate(
 ) -> History {
     let count = rng.random_range(2..8);
     let requests: Vec<_> = (0..count).map(|index| operation(rng, index)).collect();
-    // Each event is a time, an operation's index and a phase: 0 for the invocation, 1 for the
-    // effect, and 2 for the completion.
+    // Each event is `(time, operation index, phase)`. The phase is 0 when the operation is invoked,
+    // 1 when it takes effect, and 2 when it completes.
     let mut events: Vec<(u32, usize, u8)> = Vec::new();
     for index in 0..count {
         let start_time = rng.random_range(0..30);
@@ -48,6 +50,7 @@ fn generate(
     let mut history = History::default();
     for (_, index, phase) in events {
         let (f, argument) = &requests[index];
+        // Every third operation has an unknown outcome, and takes effect only half of the time.
         let is_indeterminate = index % 3 == 2;
         if phase == 1 {
             if !is_indeterminate || rng.random_bool(0.5) {
@@ -74,7 +77,8 @@ fn generate(
     history
 }
 
-/// Returns the operations of a history that has a single object.
+/// Returns the operations that took effect or may have taken effect. The history must have only one
+/// object.
 fn attempts(model: &str, history: &History) -> Vec<Attempt> {
     let (transcript, options) = (Transcript::from(history), Options::default());
     let objects = Objects::new(&transcript, find(model).expect(model), &options);
@@ -83,7 +87,8 @@ fn attempts(model: &str, history: &History) -> Vec<Attempt> {
 }
 
 /// Asserts that two checkers agree for every seed, and that both valid and invalid histories occur.
-/// `run_case` returns the fast checker's verdict, the reference verdict and the history.
+/// `run_case` returns the fast, specialized checker's verdict, the reference checker's verdict, and
+/// the history.
 fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     let (case_count, mut valid_count) = (cases(1000), 0);
     for seed in 0..case_count {
@@ -102,8 +107,8 @@ fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict
     );
 }
 
-/// Compares the specialized checker of a collection with the general search. `removal_position`
-/// maps the collection's length to the position of the element to remove.
+/// Compares the specialized checker of a collection with the general search. Given the collection's
+/// length, `removal_position` returns the index that a dequeue removes.
 fn compare_collection_checkers(
     name: &str,
     collection: Collection,
@@ -183,8 +188,8 @@ fn register_fast_path_agrees_with_the_full_check() {
     });
 }
 
-/// A grow-only set. `Op` uses `Result` only to tell two kinds of operation apart: `Ok` adds an
-/// element, and `Err` is a read, with the elements that it returned, if any.
+/// A grow-only set. `Op` uses `Result` only to tell two kinds of operation apart. `Ok(element)` is
+/// an add. `Err(elements)` is a read, where `elements` is `None` if the read got no reply.
 struct GrowOnlySet;
 
 impl Model for GrowOnlySet {
@@ -275,7 +280,8 @@ fn set_checker_agrees_with_the_general_search() {
                     .expect("the order explains every read");
             }
         }
-        // The set checker gives no verdict without a read, so skip the comparison in that case.
+        // If no read completed, the set checker gives no verdict. Return the search's verdict twice
+        // in that case, so that the comparison passes.
         (
             if has_completed_read {
                 fast_result.verdict

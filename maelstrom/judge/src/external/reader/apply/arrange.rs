@@ -1,6 +1,7 @@
 //! Validates the entries of a file and fills in omitted fields, so that the entries form a history
-//! in Jepsen's format. An entry is an invocation or a completion, and its function is the name of
-//! its operation (Jepsen's `:f`).
+//! in Jepsen's format. An *entry* is an invocation or a completion, and appears in the file as a
+//! map. An entry's *function* is the name of its operation (Jepsen's `:f`). Its *type* is `invoke`,
+//! `ok`, `fail` or `info`, and is stored in `kind`.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +14,8 @@ use crate::external::reader::{Entry, Field, NO_INDEX, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
-    /// Validates the entries after the last one has been added. Also converts their times to
-    /// nanoseconds, and fills in their types if the file has none.
+    /// Validates the entries, converts their times to nanoseconds, and fills in their types if the
+    /// file has no types. Call this after all entries have been added.
     ///
     /// # Errors
     ///
@@ -27,7 +28,8 @@ impl Transcript {
         self.fill_in_kinds()
     }
 
-    /// Fills in omitted fields, and removes the operations that the user mapped to `ignore`.
+    /// Fills in omitted fields, and removes the operations that the user asked to ignore. These are
+    /// the operations whose function has been renamed to `ignore`.
     ///
     /// # Errors
     ///
@@ -56,8 +58,8 @@ impl Transcript {
         }
     }
 
-    /// Returns an error if a user-declared field appears in no entry, because the name is probably
-    /// mistyped.
+    /// Returns an error if the user named a field with `--field` but no entry has that field. The
+    /// name is then probably mistyped.
     fn require_declared_fields(&self) -> Result<()> {
         match self
             .dialect
@@ -69,8 +71,9 @@ impl Transcript {
         }
     }
 
-    /// Adds a note for the user if some maps of the file, such as a header, were skipped because
-    /// they are not operations. Returns an error if all maps were skipped.
+    /// Reports the maps in the file that were skipped because they are not operations. A header is
+    /// an example of such a map. The report is a note for the user, or an error if all maps were
+    /// skipped.
     fn report_skipped_maps(&mut self) -> Result<()> {
         let Some(line) = self.skipped_lines.first() else {
             return Ok(());
@@ -115,9 +118,9 @@ impl Transcript {
         Ok(())
     }
 
-    /// Copies an omitted function or value from each invocation to its completion. If both lack a
-    /// function and the value looks like a transaction, the function becomes `txn`. A function ID
-    /// of 0 means that the function is omitted.
+    /// Fills in a completion's missing function or value from the matching invocation. If neither
+    /// entry has a function and the value looks like a transaction, the function becomes `txn`.
+    /// Functions are stored as IDs, and ID 0 stands for an omitted function.
     fn fill_in_functions_and_values(&mut self) -> Result<()> {
         let lacks_function_or_value =
             |entry: &Entry| entry.function == 0 || entry.value.is_absent();
@@ -125,6 +128,7 @@ impl Transcript {
             return Ok(());
         }
         let txn_function = self.cells.intern_text("txn");
+        // An invocation's *counterpart* is its completion, and vice versa.
         let (counterparts, _) = self.pairs();
         for (position, counterpart) in counterparts.iter().enumerate() {
             let entry = self.entries[position];
@@ -133,6 +137,7 @@ impl Transcript {
             }
             let invocation = &self.entries[position.min(*counterpart as usize)];
             let value = entry.value.or(invocation.value).or(Cell::NIL);
+            // Some files store an operation's response in a separate *answer* field.
             let answer = self.field_value(&entry, Field::Answer);
             let function = match (entry.function, invocation.function) {
                 (0, 0) if self.is_transaction(value) || self.is_transaction(answer) => {
@@ -163,6 +168,7 @@ impl Transcript {
 
     /// Returns whether a value is a list of reads and writes, such as `[[:r 1 nil] [:append 2 3]]`.
     fn is_transaction(&self, value: Cell) -> bool {
+        // A *step* is one read or write. It is either a map or a list of three elements.
         let is_step = |step: &Cell| match self.cells.as_seq(*step) {
             None => self
                 .cells
@@ -182,8 +188,8 @@ impl Transcript {
             .is_some_and(|steps| steps.iter().all(is_step))
     }
 
-    /// Converts a function name to lowercase if it is all uppercase, or if the file also has its
-    /// lowercase spelling.
+    /// Converts some function names to lowercase. A name is converted if it is all uppercase (such
+    /// as `READ`), or if the file also uses its lowercase form (such as `Read` alongside `read`).
     fn normalize_case(&mut self) {
         let functions = self.function_cache.iter().map(|(_, function)| *function);
         let functions: BTreeSet<u32> = functions.collect();
@@ -194,6 +200,7 @@ impl Transcript {
             if lowercase_function != function
                 && (is_uppercase || functions.contains(&lowercase_function))
             {
+                // If the function names are uppercase, the steps of transactions may be too.
                 self.has_nonstandard_steps |= is_uppercase;
                 let has_function = |entry: &&mut Entry| entry.function == function;
                 let entries = self.entries.iter_mut().filter(has_function);

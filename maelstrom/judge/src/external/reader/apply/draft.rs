@@ -1,8 +1,9 @@
-//! Converts one parsed map of a history file into an entry (an invocation or a completion) of the
-//! transcript.
+//! Converts one map from a history file into an *entry*: an invocation or a completion. The entries
+//! are collected in a `Transcript`, which is a compact form of the history. A `Cell` is a handle to
+//! a value that the transcript stores.
 //!
-//! A `Field` is the *meaning* of a field, such as the process or the key. The `Dialect` maps the
-//! file's field names to these meanings.
+//! Files use different names for the same field. A `Field` is therefore not a name but a *meaning*,
+//! such as the process or the key. The `Dialect` maps the file's field names to these meanings.
 
 mod kind;
 mod times;
@@ -14,16 +15,16 @@ use crate::external::reader::{Dialect, Entry, NO_INDEX, Timestamp, Transcript};
 use crate::history::Kind;
 
 /// The fields of an entry under construction. Each field is removed once it has been interpreted.
-/// The remaining fields are stored as the entry's additional fields.
+/// Any fields that remain are stored with the entry as extra fields.
 #[derive(Debug)]
 pub(super) struct DraftEntry {
     pub line: u32,
-    /// Whether some value of the type field denotes an invocation.
+    /// Whether the file has separate entries for invocations. The type field marks such entries.
     has_invocations: bool,
-    /// The fields in file order, after a sentinel that represents an absent field.
+    /// The fields in file order. Position 0 holds a sentinel that represents an absent field.
     fields: Vec<(ResolvedField, Cell)>,
-    /// For each meaning, the position in `fields` of the field that has it. The position is 0, the
-    /// sentinel, if no field has that meaning.
+    /// Maps each meaning to a position in `fields`. If no field has a given meaning, its position
+    /// is 0, the sentinel.
     positions: [usize; FIELD_COUNT],
 }
 
@@ -51,8 +52,9 @@ impl DraftEntry {
         self.positions = [0; FIELD_COUNT];
     }
 
-    /// Returns whether the map is an operation rather than a header. An operation has either a
-    /// process, or a function together with a value, a key or a time.
+    /// Returns whether the map is an operation rather than metadata such as a file header. A map is
+    /// an operation if it has a process. It is also an operation if it has a function together with
+    /// at least one value, key or time.
     pub fn is_operation(&self) -> bool {
         use Field::{Answer, End, Key, Start, Time, Value};
         let has = |field| !self.get(field).is_absent();
@@ -60,8 +62,9 @@ impl DraftEntry {
             || (has(Field::Function) && [Value, Answer, Key, Start, End, Time].into_iter().any(has))
     }
 
-    /// Adds a field. If two fields have the same meaning, the higher rank (confidence in the
-    /// meaning) wins, and ties go to the field that the dialect defined first.
+    /// Adds a field. If two fields have the same meaning, the field with the higher rank takes
+    /// precedence. A rank measures how certain the meaning is. If the ranks are equal, the field
+    /// that the dialect defined first takes precedence.
     pub fn set(&mut self, resolved_field: ResolvedField, value: Cell) {
         let position = &mut self.positions[resolved_field.field as usize];
         let (current_field, current_value) = &self.fields[*position];
@@ -78,7 +81,7 @@ impl DraftEntry {
         self.fields[self.positions[field as usize]].0
     }
 
-    /// Changes the meaning of a field.
+    /// Gives `new_meaning` to the field that currently has `old_meaning`.
     fn change_meaning(&mut self, old_meaning: Field, new_meaning: Field) {
         let (resolved_field, value) = (
             self.resolved_field(old_meaning),
@@ -102,16 +105,18 @@ impl DraftEntry {
         std::mem::replace(&mut self.fields[position].1, Cell::ABSENT)
     }
 
-    /// Adds the entry to a transcript. An entry with both a start and an end time is split into an
-    /// invocation and a completion.
+    /// Adds the entry to a transcript. A *single-entry operation* is a map that describes a whole
+    /// operation, with its start and end times. Such a map is split into an invocation and a
+    /// completion.
     ///
     /// # Errors
     ///
-    /// Returns an error that names the field if a field cannot be interpreted.
+    /// Returns an error if a field cannot be interpreted. The error names the field.
     pub fn finish(&mut self, transcript: &mut Transcript) -> Result<(), String> {
         if self.get(Field::Function).is_absent() {
             self.flatten_request(transcript);
         }
+        // A function that is stored as a full `Value` may be a map, such as `{"Insert": 5}`.
         if transcript.dialect.has_operation_mappings()
             || transcript
                 .cells
@@ -169,8 +174,8 @@ impl DraftEntry {
             kind: Some(Kind::Invoke),
             ..entry
         });
-        // An operation without an end time is indeterminate. Its completion gets the start time, so
-        // that its client's next operation does not overlap it.
+        // An operation without an end time is indeterminate. Use its start time as the time of its
+        // completion, so that it does not overlap the same client's next operation.
         let kind = match (kind, end_time) {
             (None | Some(Kind::Ok), None) => Kind::Info,
             (kind, _) => kind.unwrap_or(Kind::Ok),
@@ -183,9 +188,12 @@ impl DraftEntry {
         Ok(())
     }
 
-    /// Returns the fields that have not been removed. If several fields have the same meaning, only
-    /// the winner chosen by `set` keeps it, and the others become `Ignored` or `Other`. Status,
-    /// flag and error fields all keep their meanings, because each can affect the outcome.
+    /// Returns the fields that have not been removed.
+    ///
+    /// If several fields have the same meaning, only the field that takes precedence keeps that
+    /// meaning. The other fields become `Ignored` or `Other`. The exceptions are fields that can
+    /// affect the operation's outcome, such as a status or an error. These always keep their
+    /// meanings.
     fn remaining_fields(&self) -> impl Iterator<Item = (ResolvedField, Cell)> {
         let fields = self.fields.iter().enumerate();
         let fields = fields.filter(|(_, (_, value))| !value.is_absent());
@@ -209,7 +217,8 @@ impl DraftEntry {
         })
     }
 
-    /// Flattens a request that is a nested map, such as `{"input": {"op": "put", "key": "x"}}`.
+    /// If the request is a nested map, as in `{"input": {"op": "put", "key": "x"}}`, moves its
+    /// fields to the top level.
     fn flatten_request(&mut self, transcript: &mut Transcript) {
         let request = transcript.resolve_map_fields(self.get(Field::Value));
         let is_function_field = |resolved_field: &ResolvedField| {
@@ -224,7 +233,7 @@ impl DraftEntry {
         self.take_field(Field::Value);
         transcript.values_are_arguments = true;
         for (resolved_field, value) in request {
-            // The entry's own type is in the outer map, so a nested `type` names the function.
+            // A `type` in the outer map is the entry's type, but a nested `type` is the function.
             let field = match resolved_field.field {
                 Field::Kind => Field::Function,
                 field => field,
@@ -239,8 +248,9 @@ impl DraftEntry {
         }
     }
 
-    /// Renames the operation as the dialect specifies. The operation may be an enum variant in
-    /// serde's format: `{"Insert": 5}` or `{"Insert": {"key": "x", "value": 5}}`.
+    /// Replaces the file's name for the operation with the name that the dialect maps it to. Also
+    /// unpacks an operation that serde wrote as an enum variant, such as `{"Insert": 5}` or
+    /// `{"Insert": {"key": "x", "value": 5}}`.
     fn rename_operation(&mut self, transcript: &mut Transcript) {
         let has_function_field = !self.get(Field::Function).is_absent();
         let source_field = if has_function_field {
@@ -256,8 +266,8 @@ impl DraftEntry {
         let (name, content) = variant
             .and_then(|map| map.iter().next())
             .map_or((&operation, None), |(name, content)| (name, Some(content)));
-        // Go writes enum constants as numbers, and Porcupine's register model uses a bool to
-        // distinguish reads from writes.
+        // A number or a boolean can also name an operation. Go writes enum constants as numbers,
+        // and Porcupine's register model uses a boolean to distinguish reads from writes.
         let is_constant = name.as_int().is_some() || matches!(name, Value::Bool(_));
         let constant = (has_function_field && is_constant).then(|| name.to_string());
         let text = name
@@ -342,8 +352,9 @@ impl DraftEntry {
         );
     }
 
-    /// Removes and returns the argument or the response. If a compare-and-set has separate fields
-    /// for its expected value and its new value, returns the two as a pair.
+    /// Removes and returns the entry's value, which is the operation's argument or response. If a
+    /// compare-and-set has separate fields for its expected value and its new value, returns the
+    /// two values as a pair.
     fn take_value(&mut self, function: Cell, cells: &mut Cells) -> Cell {
         let (value, from) = (self.take_field(Field::Value), self.get(Field::Expected));
         let is_cas = || cells.as_name(function).is_some_and(is_cas);
@@ -361,7 +372,8 @@ impl DraftEntry {
         cells.store_sequence(&[from, to], true)
     }
 
-    /// Records a map that is not an operation, and the path to any operations that may be nested in it.
+    /// Records the line of a map that is not an operation. If the map contains a nested list of
+    /// operations, also records the `jq` path to that list.
     fn skip_non_operation(&self, transcript: &mut Transcript) {
         transcript.skipped_lines.push(self.line);
         if transcript.entries.is_empty() && transcript.nested_entries_path.is_none() {
@@ -415,8 +427,8 @@ impl Transcript {
     }
 }
 
-/// Converts a record such as `#jepsen.independent.Tuple[5 1]` to a plain key-value pair, which is
-/// the form that other versions of Jepsen write.
+/// Strips the tag from a Clojure record such as `#jepsen.independent.Tuple[5 1]`, leaving a plain
+/// key-value pair. Some versions of Jepsen write the record, and others write the pair.
 fn without_record_tag(cell: Cell, cells: &mut Cells) -> Cell {
     let Some(Value::Tagged(tagged)) = cells.as_full_value(cell) else {
         return cell;

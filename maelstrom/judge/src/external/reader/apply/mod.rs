@@ -1,6 +1,9 @@
-//! The reader's third stage: builds a [`Transcript`] from the parsed table. The table has one row
-//! for each map in the history file. This stage infers nothing: it looks up the meaning of every
-//! field name and status word in the `Dialect`.
+//! The last of the three stages that read a history file:
+//!
+//! 1. The file is parsed into a table, with one row for each EDN map or JSON object.
+//! 2. The `Dialect` is inferred. It defines every field name and status word (such as `"OK"`).
+//! 3. This module applies the dialect to the table, and builds a [`Transcript`] (a compact
+//!    history).
 
 mod arrange;
 mod draft;
@@ -16,7 +19,7 @@ use super::parse::Table;
 use super::parse::source::error_at_line;
 use super::{Dialect, Transcript};
 
-/// Converts the rows of a table to entries, in file order.
+/// Converts the rows of a table to history entries, in file order.
 ///
 /// # Errors
 ///
@@ -28,6 +31,8 @@ pub(super) fn build_transcript(table: Table, dialect: Dialect) -> Result<Transcr
         dialect,
         ..Transcript::default()
     };
+    // A shape is the list of field names in a row. Many rows have the same shape, so look up the
+    // meanings of the names once per shape.
     let resolve_field =
         |name: &u32| ResolvedField::new(*name, &transcript.dialect, &transcript.cells);
     let shapes: Vec<Vec<ResolvedField>> = (table.shapes.iter())

@@ -1,5 +1,9 @@
-//! Sorts the entries (invocations and completions) of a file into the order in which they happened.
-//! The file's `Dialect` specifies whether to sort by index, by time or not at all.
+//! Sorts the entries of a history file into the order in which they happened. The file's `Dialect` (its format
+//! settings) specifies whether to sort by index, by time or not at all.
+//!
+//! An *entry* is an invocation or a completion. Some files instead record a whole operation in a single entry, with a
+//! start time and an end time. By the time this module runs, each such *single-entry operation* has been split into an
+//! invocation and a completion.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +44,7 @@ impl Transcript {
     ///
     /// # Errors
     ///
-    /// Returns an error if a client's entry has no time.
+    /// Returns an error if the entries must be sorted by time, but an entry from a client has no time.
     pub(in crate::external) fn apply_order_by_time(&mut self) -> Result<()> {
         if self.dialect.order() != Some(Order::Time) {
             return Ok(());
@@ -57,8 +61,9 @@ impl Transcript {
         Ok(())
     }
 
-    /// If any client has overlapping operations, gives every operation its own client, so that only
-    /// the times constrain the order. This applies to files with one entry per operation.
+    /// Handles a file of single-entry operations in which one client's operations overlap. A client must run one
+    /// operation at a time, so this method gives every operation its own client. Only the times then constrain the
+    /// order of the operations.
     fn separate_overlapping_operations(&mut self) {
         let inverted_line = self.first_inverted_interval_line();
         if let Some(line) = inverted_line {
@@ -73,13 +78,15 @@ impl Transcript {
             .entries
             .iter_mut()
             .filter(|entry| entry.client().is_some());
+        // Each operation was split into two entries, so operation IDs advance in steps of 2.
         client_entries
             .for_each(|entry| entry.process = dedicated_client(entry.operation_id as usize / 2));
         let note = "operations of one client overlap, so each was given a client of its own";
         self.notes.push(note.to_owned());
     }
 
-    /// Returns the line number of the first operation whose end time precedes its start time.
+    /// Returns the line number of the first operation whose end time precedes its start time. The entries must already
+    /// be sorted by time, so that the completion of such an operation comes before its invocation.
     fn first_inverted_interval_line(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
         let mut interval_entries = self.entries.iter().filter(|entry| entry.has_single_value);
@@ -92,8 +99,8 @@ impl Transcript {
     }
 }
 
-/// Sorts entries by index, unless the entries that have an index are already in order. In that
-/// case, entries without an index keep their positions.
+/// Sorts entries by index. Does nothing if the entries that have an index are already in order, so that the entries
+/// without an index keep their positions.
 pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     let indices = entries.iter().map(|entry| entry.index);
     if !indices.filter(|index| *index != NO_INDEX).is_sorted() {
@@ -101,10 +108,10 @@ pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     }
 }
 
-/// Sorts entries by time. Returns the line number of the first entry whose position had to be
-/// guessed because of a tie.
+/// Sorts entries by time. Entries with equal times can make the order ambiguous. Returns the line number of the first
+/// entry whose position had to be guessed, if any.
 pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
-    // Nemesis entries may lack a time, so they inherit the previous entry's time.
+    // A nemesis entry may lack a time. Such an entry inherits the time of the previous entry.
     let mut previous_time = Timestamp::NONE;
     for entry in entries.iter_mut() {
         if !entry.timestamp.is_none() {
@@ -116,20 +123,21 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
     break_ties(entries)
 }
 
-/// Orders entries with equal times so that as many operations as possible overlap. Each completion
-/// is delayed as long as possible: until just before its client's next invocation, or until the end
-/// of the tie.
+/// Orders the entries within each *tie*, which is a group of entries with equal times. The chosen order makes as many
+/// operations as possible overlap. Each completion is placed as late as possible: just before its client's next
+/// invocation, or else at the end of the tie.
 ///
-/// If several clients end one operation and begin another at the same time, their order is a guess.
-/// Returns the line number of the first such entry.
+/// If several clients each end one operation and begin another within the same tie, the order of those clients is a
+/// guess. Returns the line number of the first entry whose position was guessed, if any.
 fn break_ties(entries: &mut [Entry]) -> Option<u32> {
     let mut first_ambiguous_tie = None;
     for tied_entries in entries.chunk_by_mut(|a, b| a.timestamp == b.timestamp) {
         if tied_entries.len() < 2 {
             continue;
         }
-        // Assign each entry a round number, by which the entries are then sorted. Invocations get
-        // even rounds, and completions get odd rounds. A client's rounds increase.
+        // Assign each entry to a numbered round, and then sort the entries by round. Invocations get even numbers, and
+        // completions get odd numbers. Each entry gets a later round than the same client's previous entry. The tuples
+        // are `(round, client, entry)`.
         let mut rounds: Vec<(usize, u64, Entry)> = Vec::with_capacity(tied_entries.len());
         let mut last_position_by_client: BTreeMap<u64, usize> = BTreeMap::new();
         for entry in tied_entries.iter() {
@@ -145,7 +153,7 @@ fn break_ties(entries: &mut [Entry]) -> Option<u32> {
                 *entry,
             ));
         }
-        // If a client's last entry is a completion, move it to the end of the tie.
+        // If a client's last entry in the tie is a completion, move that entry to the end of the tie.
         for position in last_position_by_client.into_values() {
             if rounds[position].0 % 2 == 1 {
                 rounds[position].0 = usize::MAX;

@@ -1,9 +1,12 @@
-//! Determines the outcome and the result of each operation.
+//! Determines each operation's *outcome* (`ok`, `fail` or `info`) and its *response* (the value
+//! that it returned).
 //!
-//! Jepsen records the outcome in `type` and the result in `value`. Other tools give every
-//! completion the same type, and put the outcome in separate fields such as `result`, `status`,
-//! `ok`, `error` and `timeout`. A field that holds the response, such as `result`, is called the
-//! *answer field*. The *function* of an operation is its name, such as `read`.
+//! Jepsen records the outcome in `type` and the response in `value`. Other tools give every
+//! completion the same type, and indicate the outcome in separate fields such as `status`, `ok`,
+//! `error` and `timeout`. They may also put the response in a separate field, such as `result`.
+//! That field is called the *answer field*, and it can indicate the outcome too.
+//!
+//! The *function* of an operation is its name, such as `read`.
 
 use std::collections::BTreeMap;
 
@@ -16,12 +19,13 @@ use crate::external::reader::field::Field;
 use crate::external::reader::{Entry, ExtraField, Transcript};
 use crate::history::Kind;
 
-/// The outcome that each value of a status, flag or error field indicates (its *signal*), or `None`
-/// if it indicates no outcome.
+/// Maps the values of status, flag and error fields to their signals. A *signal* is the outcome
+/// that a value indicates. A value that indicates no outcome maps to `None`.
 #[derive(Debug, Default)]
 pub(in crate::external) struct OutcomeSignals(HashMap<SignalKey, Option<OutcomeSignal>>);
 
-/// A combination of a function, a field name and a value.
+/// Identifies a field value by the operation's function, the field's name and the value itself. The
+/// function and the name are IDs of interned strings.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct SignalKey {
     function: u32,
@@ -61,6 +65,7 @@ impl OutcomeSignals {
         *self.0.get(&SignalKey::new(entry, field))?
     }
 
+    /// Returns whether any error field, success flag or status has a value that was not recognized.
     pub fn has_unknown_words(&self) -> bool {
         self.0.values().any(|signal| {
             matches!(
@@ -76,14 +81,15 @@ impl OutcomeSignals {
 struct OutcomeStats {
     completion_count: usize,
     has_ok: bool,
-    /// The interned name of the function's success flag.
+    /// The interned name of the function's *success flag*, a field that is true if the operation
+    /// succeeded.
     flag_name: Option<u32>,
 }
 
 impl Transcript {
-    /// Swaps the value and the answer field of each completion, so that the value is the response.
-    /// If a function's answer field holds only a status, the field is marked as a status field
-    /// instead.
+    /// Moves each completion's response into its `value`, by swapping `value` with the answer
+    /// field. For some functions, the answer field holds only a status and no data. In that case,
+    /// this method marks the field as a status field instead of swapping.
     ///
     /// `counterparts` gives the position of each completion's invocation.
     pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
@@ -109,15 +115,17 @@ impl Transcript {
             } else {
                 self.entries[position].value = self.extra[answer_position].value;
                 self.extra[answer_position].value = entry.value.or(Cell::NIL);
+                // The argument and the response are now known separately.
                 self.entries[position].has_single_value = false;
                 self.entries[*invocation as usize].has_single_value = false;
             }
         }
     }
 
-    /// Sets the outcome of each operation that returned, according to the signals of its fields.
-    /// Also adds a note if a function never succeeded according to its success flag, because the
-    /// field may then mean something else.
+    /// Sets the outcome of each completion of type `ok` from the signals of its fields.
+    ///
+    /// If a success flag is false in every operation of some function, the field may not be a
+    /// success flag after all. This method then adds a note for the user.
     pub(in crate::external) fn apply_signals(&mut self, signals: &OutcomeSignals) {
         let mut stats_by_function: BTreeMap<u32, OutcomeStats> = BTreeMap::new();
         for position in 0..self.entries.len() {
@@ -133,7 +141,8 @@ impl Transcript {
                 Some(signal)
             });
             let answer_kind = OutcomeSignal::combine(entry_signals);
-            // An operation with `found: false` still succeeded, unlike one with a "not found" status.
+            // A flag such as `found: false` means that the operation succeeded but found nothing. A
+            // "not found" status, in contrast, counts as a failure.
             let found_nothing = answer_kind == Some(AnswerKind::Empty);
             let kind = answer_kind
                 .filter(|_| !(found_nothing && has_found_flag))

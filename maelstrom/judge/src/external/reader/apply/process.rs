@@ -1,4 +1,8 @@
-//! Assigns a process to each entry. Clients get numbers, and all other entries belong to the nemesis.
+//! Assigns a process to each entry (invocation or completion) of a history file. An entry from a
+//! client gets that client's number. Every other entry belongs to the nemesis.
+//!
+//! An entry stores each of its fields as a `Cell`, a compact handle to a value. This module uses a
+//! cell's raw bits (a `u64`) to identify a process.
 
 use std::collections::BTreeSet;
 use std::collections::btree_map::{self, BTreeMap};
@@ -21,10 +25,12 @@ enum RecordedProcess {
 }
 
 impl Transcript {
-    /// Assigns each client a number. As in Jepsen, if some processes have numbers, a process with a
-    /// name is treated as the nemesis. However, a named process is a client if it successfully
-    /// calls a function (such as `read`) that a numbered client also calls. If no process has a
-    /// number, every name other than `nemesis` is a client.
+    /// Assigns each client a number. The file may identify its processes by number or by name:
+    ///
+    /// - If no process has a number, every name other than `nemesis` is a client.
+    /// - If some processes have numbers, a named process is treated as the nemesis, as in Jepsen.
+    ///   The exception is a named process that behaves like a client: it successfully calls a
+    ///   function (such as `read`) that a numbered client also calls.
     pub(in crate::external) fn assign_processes(&mut self) -> Result<()> {
         let is_number = |entry: &Entry| entry.process.as_int().is_some_and(|number| number >= 0);
         if self.entries.iter().all(is_number) {
@@ -69,6 +75,8 @@ impl Transcript {
                 RecordedProcess::Name(name)
                     if has_numbers && !named_clients.contains(&entry.process.bits()) =>
                 {
+                    // Treat the process as the nemesis. If it has an entry other than `info`, it
+                    // may really be a client, so remember its name for a note to the user.
                     name_read_as_nemesis = name_read_as_nemesis
                         .or(entry.kind.filter(|kind| *kind != Kind::Info).map(|_| name));
                     None
@@ -78,9 +86,9 @@ impl Transcript {
                     Some(*numbers.entry(name).or_insert(next))
                 }
                 RecordedProcess::Nemesis => None,
-                // An `info` entry without a process is either a fault or a completion. Assigning it
-                // to the nemesis is safe in both cases: an operation that loses its `info`
-                // completion is still indeterminate.
+                // An `info` entry without a process is either a fault or a client's completion. It
+                // is safe to assign the entry to the nemesis in both cases. The client's operation
+                // is then left without a completion, so it is still indeterminate.
                 RecordedProcess::Missing if entry.kind == Some(Kind::Info) => None,
                 RecordedProcess::Missing => {
                     let message = "an operation needs a :process, as others here have one";
@@ -95,8 +103,8 @@ impl Transcript {
         Ok(())
     }
 
-    /// Returns the named processes that successfully call the same function as some numbered
-    /// process.
+    /// Returns the named processes that behave like clients, as the bits of their cells. Such a
+    /// process successfully calls a function that some numbered process also calls.
     fn named_clients(&self, recorded_by_cell: &BTreeMap<u64, RecordedProcess>) -> BTreeSet<u64> {
         let (mut numbered_functions, mut named_functions) = (HashSet::default(), BTreeSet::new());
         if !recorded_by_cell
@@ -152,15 +160,18 @@ impl Transcript {
         })
     }
 
-    /// Handles a file in which no entry names a client. Gives each operation its own client, and
-    /// matches each completion with the open invocation that it fits. Returns an error if a
-    /// completion fits several invocations, or if an `ok` or `fail` completion fits none.
+    /// Assigns clients to the entries of a file that identifies no clients. Gives each operation
+    /// its own client, and matches each completion with an open invocation (an invocation that has
+    /// no completion yet). Returns an error if a completion matches several invocations, or if an
+    /// `ok` or `fail` completion matches none.
     fn infer_anonymous_clients(&mut self) -> Result<()> {
         let mut open_invocations: Vec<(u64, Entry)> = Vec::new();
         let mut next_client = 0;
         for position in 0..self.entries.len() {
             let entry = self.entries[position];
             let number = if !entry.process.is_nil_or_absent() {
+                // The file identifies no clients, so an entry that has a process belongs to the
+                // nemesis.
                 None
             } else if entry.kind == Some(Kind::Invoke) || self.lacks_invocations {
                 open_invocations.push((next_client, entry));
@@ -193,13 +204,14 @@ impl Transcript {
 
     /// Returns whether a completion can belong to an invocation.
     fn matches_invocation(&self, completion: &Entry, invocation: &Entry) -> bool {
-        // An operation that the file records as a single entry has already been split into an invocation and a
-        // completion with the same operation ID.
+        // Some files record a whole operation as a single entry. An earlier pass has split each
+        // such entry into an invocation and a completion, and has given both the same operation ID.
         if self.has_single_entry_operations {
             return completion.operation_id == invocation.operation_id;
         }
         let [completion_function, invocation_function] =
             [completion, invocation].map(|entry| self.cells.interned_text(entry.function));
+        // Function ID 0 means that the completion omits the function.
         (completion.function == 0 || completion_function.eq_ignore_ascii_case(invocation_function))
             && self.is_compatible_response(completion.value, invocation.value)
     }
@@ -218,6 +230,7 @@ impl Transcript {
     }
 }
 
+/// Returns the cell for a client's number. `None` stands for the nemesis, whose cell is nil.
 fn process_cell(number: Option<u64>) -> Cell {
     let number = number.and_then(|number| i64::try_from(number).ok());
     number.and_then(Cell::int).unwrap_or(Cell::NIL)

@@ -1,9 +1,11 @@
-//! Infers outcomes from the responses to one function, such as `cas`, or from the values of one
-//! status field. The code and the command line call a response an *answer*.
+//! Infers the outcomes of operations (success, failure or indeterminate) from their responses. A
+//! classifier examines either all responses to one *function* (kind of operation, such as `cas`),
+//! or all values of one status field. *Answer* is a synonym for response in the code and on the
+//! command line.
 //!
-//! An unrecognized response makes the operation indeterminate, and is reported to the user. An
-//! indeterminate operation may or may not have taken effect, so any violation that is still found
-//! holds whatever the response means.
+//! An unrecognized response makes the operation indeterminate, and is reported to the user. This is
+//! safe, because the checker allows an indeterminate operation to have taken effect or not. A
+//! violation that the checker still finds is therefore real, regardless of what the response means.
 
 use foldhash::HashMap;
 
@@ -15,27 +17,27 @@ use crate::external::reader::cli_option::{CliOption, format_answer_option, optio
 use crate::external::reader::{Field, Transcript};
 use crate::history::Kind;
 
-/// The maximum number of distinct status words. If a function returns more distinct words, they are
-/// treated as data, such as tokens.
+/// The maximum number of distinct unrecognized words that can plausibly be statuses. If a function
+/// returns more than this, its words are treated as data, such as lock tokens.
 const MAX_STATUS_WORDS: usize = 4;
 
-/// The data that the responses to a function may contain, besides success and failure.
+/// The kind of data that a response may carry, in addition to signaling success or failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Payload {
     /// No data, because the responses come from a status field.
     StatusOnly,
     /// The token of a lock.
     Token,
-    /// The value that a compare-and-set found.
+    /// The value that a compare-and-set found in the register.
     CasValue,
     /// Anything, such as the version of a value or the length of a queue.
     Any,
 }
 
-/// The interpretation of one response.
+/// What one response appears to mean when it is examined on its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Interpretation {
-    /// The user declared this meaning.
+    /// The user declared the response's meaning with `--answer`.
     Declared(AnswerKind),
     /// The response is a known word or code.
     Known(AnswerKind),
@@ -53,21 +55,22 @@ pub(crate) struct ResponseClassifier {
     /// The name of the function or the field.
     scope: String,
     payload: Payload,
-    /// The interpretation of each response. A `nil` or a number that cannot be interpreted on its
-    /// own is recorded in `has_nil` or `numeric_range` instead.
+    /// The interpretation of each response. A `Cell` is a compact handle to a value. This map omits
+    /// `nil` and numbers if their meaning depends on the other responses. `has_nil` and
+    /// `numeric_range` record those instead.
     interpretations: HashMap<Cell, Interpretation>,
     /// The keys of `interpretations`, in order of first appearance.
     distinct_responses: Vec<Cell>,
-    /// The number of distinct unknown responses.
+    /// The number of unrecognized responses in `interpretations`.
     unknown_count: usize,
     has_success_word: bool,
-    /// Whether any response other than `nil` may mean success. `expect_confirmation` also sets
-    /// this.
+    /// Whether any response other than `nil` may mean success. The method `expect_confirmation`
+    /// also sets this flag.
     may_have_explicit_success: bool,
     has_zero: bool,
     has_nil: bool,
-    /// The smallest and the largest numeric response, and whether all numeric responses are HTTP
-    /// status codes.
+    /// A summary of the numeric responses, as `(min, max, are_codes)`. `are_codes` is true if every
+    /// number is an HTTP status code.
     numeric_range: Option<(i64, i64, bool)>,
 }
 
@@ -87,7 +90,8 @@ impl ResponseClassifier {
         }
     }
 
-    /// Records a response that echoes the argument, which is how Jepsen's clients report success.
+    /// Records a response that repeats the operation's argument. Jepsen's clients report success in
+    /// this way.
     pub fn record_echo(&mut self) {
         self.may_have_explicit_success = true;
     }
@@ -97,13 +101,13 @@ impl ResponseClassifier {
         self.has_success_word
     }
 
-    /// Records that other functions confirm success explicitly, for example with `OK`. This
-    /// function would presumably do the same, so a `nil` response to it may be a rejection.
+    /// Records that other functions confirm success explicitly, for example with `OK`. The function
+    /// being classified presumably does too. A `nil` response may therefore mean a rejection.
     pub fn expect_confirmation(&mut self) {
         self.may_have_explicit_success = true;
     }
 
-    /// Records a response.
+    /// Records a response. `transcript` is the parsed history file.
     pub fn record(&mut self, answer: Cell, transcript: &Transcript) {
         let answer = answer.or(Cell::NIL);
         if self.interpretations.contains_key(&answer) {
@@ -143,6 +147,7 @@ impl ResponseClassifier {
         match interpretation {
             Interpretation::Declared(answer_kind) | Interpretation::Known(answer_kind) => {
                 self.has_success_word |= answer_kind == AnswerKind::Success;
+                // The comparison is true for `Data` and for `Success`.
                 self.may_have_explicit_success |= answer_kind <= AnswerKind::Success;
             }
             _ => {
@@ -162,8 +167,8 @@ impl ResponseClassifier {
         self.may_have_explicit_success = true;
     }
 
-    /// Returns the outcome of an operation with this response, or `None` if the response is data
-    /// and so indicates no outcome.
+    /// Returns the outcome that a response indicates. Returns `None` if the response is plain data,
+    /// which indicates no outcome.
     pub fn outcome(&self, answer: Cell) -> Option<Kind> {
         match self.meaning(answer.or(Cell::NIL)) {
             Some(AnswerKind::Data) => None,
@@ -177,8 +182,8 @@ impl ResponseClassifier {
         let may_be_flag = matches!(self.payload, Payload::Token | Payload::CasValue);
         let Some(interpretation) = self.interpretations.get(&answer) else {
             return match (answer.as_int(), self.numeric_range) {
-                // Do not treat `nil` as success if other operations got an explicit confirmation,
-                // because `nil` may then be a rejection.
+                // `nil` means success if the function may return anything, or if no operation got
+                // an explicit confirmation. Otherwise `nil` may be a rejection.
                 _ if answer.is_nil_or_absent() => (self.payload == Payload::Any
                     || !self.may_have_explicit_success)
                     .then_some(AnswerKind::Success),
@@ -195,8 +200,11 @@ impl ResponseClassifier {
             Interpretation::Declared(answer_kind) | Interpretation::Known(answer_kind) => {
                 Some(answer_kind)
             }
+            // This function reports success with a known word, so an unrecognized response may be a
+            // rejection.
             _ if self.has_success_word => None,
-            // If every other status is accounted for, 0 is the usual code for success.
+            // 0 is the usual code for success. Assume that meaning if 0 is the only unrecognized
+            // status.
             Interpretation::Message => (answer.as_int() == Some(0) && self.unknown_count == 1)
                 .then_some(AnswerKind::Success),
             Interpretation::Word => {
@@ -206,9 +214,12 @@ impl ResponseClassifier {
         }
     }
 
-    /// Interprets a numeric response to a lock or a compare-and-set, given the range of all such
-    /// responses. The ranges 0 to 1 and -1 to 0 suggest a success flag, and larger numbers are
-    /// data. Returns `None` if the number is ambiguous.
+    /// Interprets a numeric response to a lock operation or a compare-and-set. `min` and `max` are
+    /// the smallest and the largest of all numeric responses.
+    ///
+    /// If the responses are 0 and 1, or -1 and 0, they are probably a flag in which the larger
+    /// number means success. Other positive numbers are data. Returns `None` if the number is
+    /// ambiguous.
     fn interpret_numeric_flag(&self, number: i64, min: i64, max: i64) -> Option<AnswerKind> {
         match (number, min, max) {
             (0, 0, 1) | (-1, -1, 0) => Some(AnswerKind::Failure),
@@ -219,8 +230,9 @@ impl ResponseClassifier {
         }
     }
 
-    /// Returns the distinct responses that may need an option or a hint. Of the numbers in
-    /// `numeric_range`, this includes only the smallest, the largest and 0.
+    /// Returns the distinct responses that `cli_options` and `unknown_response_hint` examine. The
+    /// numbers that `numeric_range` summarizes are represented by the smallest, the largest, and 0
+    /// if it occurred.
     fn responses_to_explain(&self) -> impl Iterator<Item = Cell> {
         let (min, max) = self.numeric_range.map(|(min, max, _)| (min, max)).unzip();
         let numbers = [min, max.filter(|_| max != min), self.has_zero.then_some(0)];
@@ -232,7 +244,7 @@ impl ResponseClassifier {
             .chain(self.has_nil.then_some(Cell::NIL))
     }
 
-    /// Returns the command-line options that reproduce the inferred meanings of the responses.
+    /// Returns the command-line options that would declare the inferred meanings explicitly.
     pub fn cli_options(&self, transcript: &Transcript) -> Vec<CliOption> {
         let options_for_response = |answer: Cell| {
             let value = transcript.cells.value(answer);
@@ -256,8 +268,9 @@ impl ResponseClassifier {
             .collect()
     }
 
-    /// Returns a message that asks the user to define the first unrecognized response, and suggests
-    /// options for doing so.
+    /// Returns a message that asks the user what the first unrecognized response means. The message
+    /// suggests options that declare the meaning. If `nil_is_known` is true, the message never asks
+    /// about `nil`.
     pub fn unknown_response_hint(
         &self,
         transcript: &Transcript,
@@ -286,8 +299,8 @@ impl ResponseClassifier {
             Payload::StatusOnly => format!("in the field {:?}", self.scope),
             _ => format!("as the answer to {}", self.scope),
         };
-        // The meaning of `null` or a number can differ between functions, so in those cases limit
-        // the suggested options to this function.
+        // The meaning of `null` or a number can differ between functions, so the options for such a
+        // response apply only to this function.
         let applies_to_all_functions =
             value.as_name().is_some() || self.payload == Payload::StatusOnly;
         Some(unknown_response_message(
@@ -301,8 +314,8 @@ impl ResponseClassifier {
         ))
     }
 
-    /// If the response to a lock or a compare-and-set has an unrecognized field set to `false`,
-    /// returns the field's name.
+    /// Returns the name of an unrecognized field whose value is `false`. Such a field may be a
+    /// success flag. Only responses to lock operations and compare-and-sets are examined.
     fn unknown_false_flag<'v>(
         &self,
         answer: &'v Value,
@@ -328,8 +341,8 @@ impl ResponseClassifier {
         })
     }
 
-    /// Returns a note for the user if `nil` or 0 was interpreted as success, although it may mean a
-    /// rejection.
+    /// Returns a note for the user if `nil` or 0 was assumed to mean success. The note explains
+    /// that the response could also be a rejection.
     pub fn assumed_success_note(&self) -> Option<String> {
         let answer = match (self.payload, self.numeric_range) {
             (Payload::CasValue, _)
@@ -349,8 +362,9 @@ impl ResponseClassifier {
     }
 }
 
-/// Returns a message that asks what a response means. `location` describes where the response appears,
-/// and `scope` limits the suggested options.
+/// Returns a message that asks what a response means. `location` describes where the response
+/// appears. The suggested options apply only to the function `scope`, or to all functions if
+/// `scope` is empty.
 pub(super) fn unknown_response_message(scope: &str, answer: &Value, location: &str) -> String {
     let [ok, fail, info] = [
         AnswerKind::Success,
@@ -365,8 +379,8 @@ pub(super) fn unknown_response_message(scope: &str, answer: &Value, location: &s
     )
 }
 
-/// Returns a note that explains how an unknown error was interpreted, and how to declare it a
-/// rejection.
+/// Returns a note that says that an unrecognized error makes its operation indeterminate. The note
+/// also names the option that marks the error as a rejection.
 pub(super) fn error_note(error: &Value) -> String {
     format!(
         "the error {} is not known, so its operation may have taken effect; if it is a refusal, use {}",
@@ -375,14 +389,14 @@ pub(super) fn error_note(error: &Value) -> String {
     )
 }
 
-/// If the response is a map, returns an unrecognized status, flag or error on which the outcome
-/// depends.
+/// Searches a map response for an unrecognized status, flag or error that decides the outcome, and
+/// returns that value. Returns `None` for any other kind of response.
 fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
     OutcomeSignal::unknown_word(signals_in(answer, transcript)?)
 }
 
-/// Returns each field of a map that is evidence about the outcome, as a pair of that evidence and
-/// the field's value. Returns `None` if the response is not a map.
+/// Returns a `(signal, value)` pair for each field of the response that says something about the
+/// outcome. Returns `None` if the response is not a map.
 fn signals_in(
     answer: &Value,
     transcript: &Transcript,

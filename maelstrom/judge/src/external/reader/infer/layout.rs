@@ -1,13 +1,18 @@
-//! Corrects the inferred meaning of fields that a file uses in an unusual way. For example, `type`
-//! may hold the operation name, and `return` may hold a result instead of a time.
+//! Corrects the inferred meanings of the fields in a history file, if the file uses a field name in
+//! an unusual way. For example, a field named `type` may hold the operation name, and a field named
+//! `return` may hold a result instead of a time.
+//!
+//! The enum `Field` lists the meanings that a field can have. `Field::Kind` is the entry type
+//! (invocation or completion), `Field::Function` is the operation name, and `Field::Answer` is the
+//! response. A `Dialect` maps the file's field names to their meanings.
 
 use super::{distinct_values_by_name, recognize_entry_type, shape_meanings};
 use crate::external::reader::dialect::Dialect;
 use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::parse::Table;
 
-/// Returns the file's field names whose inferred (not declared) meaning is `wanted_meaning`. The
-/// names with the most certain meaning (the highest rank) come first.
+/// Returns the names of the fields that were inferred to mean `wanted_meaning`, most certain first.
+/// Omits any field whose meaning the user declared. The names are returned as interned IDs.
 fn names_with_inferred_meaning(
     table: &Table,
     dialect: &Dialect,
@@ -23,10 +28,12 @@ fn names_with_inferred_meaning(
     names
 }
 
-/// Handles files in which `type` holds the operation name, and a field such as `event`, `action` or
-/// `status` holds the entry type (invocation or completion).
+/// Corrects the dialect if the field that seemed to hold the entry type, such as `type`, really
+/// holds the operation name. In such a file, the entry type is in another field, such as `event`,
+/// `action` or `status`.
 pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
-    // A shape is the list of fields that an entry has.
+    // A shape is the list of field names that an entry has. For each shape, look up the meanings of
+    // those names.
     let shapes = shape_meanings(table, dialect);
     let is_operation = |shape: &[Field]| {
         let fields = [Field::Process, Field::Function, Field::Value, Field::Answer];
@@ -46,8 +53,9 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     let Some(&name) = type_field_names.iter().find(|name| !holds_types(name)) else {
         return;
     };
-    // The field `name` was taken for the entry type, but holds something else. Collect the other
-    // fields of the operations that have this field. This excludes nemesis entries, for example.
+    // The field `name` was assumed to hold the entry type, but it holds something else. Look at the
+    // operations that have this field, and collect their other fields. Skip entries that are not
+    // operations, such as nemesis entries.
     let other_fields = || {
         let shapes = table.shapes.iter().zip(&shapes);
         shapes
@@ -77,12 +85,12 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     }
 }
 
-/// Reinterprets fields that were taken for end times because of their names. A file with separate
-/// invocation entries needs no end times, so in such a file a field named `return` becomes the
-/// response, and the others are ignored.
+/// Reinterprets fields whose names suggest an end time. If a file has separate entries for
+/// invocations and completions, it has no need for an end time field. In such a file, a field named
+/// `return` is treated as the response, and all other end time fields are ignored.
 ///
-/// Does nothing if some entry has a start field instead of a time field, because the end field then
-/// holds a time too.
+/// The exception is a file in which some entry has a start time field but no plain time field. In
+/// that file, the end time fields really hold times, so they are left unchanged.
 pub(super) fn revise_end_fields(table: &Table, dialect: &mut Dialect) {
     let is_timed_by_start =
         |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);

@@ -1,11 +1,13 @@
-//! The reader's second stage: infers the meanings of the field names and status words that the user
-//! did not declare, and adds them to the [`Dialect`]. The input is a `Table`, which has one row for
-//! each entry of the history file. Only exact, known spellings are recognized.
+//! The second stage of reading a history file: infers what the file's field names and status words
+//! (such as `"OK"`) mean. The user can declare these meanings in a [`Dialect`], and this stage adds
+//! the missing ones. It recognizes only exact matches of known spellings. Its input is a `Table`,
+//! which has one row for each entry of the file.
 //!
-//! This module and its submodules [`names`] and [`layout`] infer the meanings of fields and entry
-//! types. Once the entries are built, module [`order`] infers their order, and modules [`outcomes`]
-//! and [`answers`] infer their outcomes. Module [`unknown`] examines the fields whose names are not
-//! recognized.
+//! This module and its submodules [`names`] and [`layout`] infer the meaning of each field and each
+//! entry type (`invoke`, `ok`, `fail` or `info`). The other submodules run later, after the rows
+//! have been converted to history entries. Module [`order`] infers the order of the entries, and
+//! modules [`outcomes`] and [`answers`] infer their outcomes. Module [`unknown`] examines the
+//! fields whose names are not recognized.
 
 pub(super) mod answers;
 mod layout;
@@ -25,7 +27,7 @@ use super::parse::Table;
 use crate::edn::{Cell, Value, look_up};
 use crate::history::Kind;
 
-/// The known spellings of each entry type.
+/// The known spellings of each entry type, separated by spaces.
 const TYPES: [(Kind, &str); 4] = [
     (
         Kind::Invoke,
@@ -46,8 +48,8 @@ const TYPES: [(Kind, &str); 4] = [
     ),
 ];
 
-/// Returns a copy of `user_dialect`, extended with a meaning for every known field and entry type
-/// in the table.
+/// Returns a copy of `user_dialect` that also has a meaning for every field name and entry type
+/// that is recognized in `table`.
 pub(super) fn infer_dialect(table: &Table, user_dialect: &Dialect) -> Dialect {
     let mut dialect = user_dialect.clone();
     for name in table.names() {
@@ -67,7 +69,8 @@ fn infer_field(name: &str, dialect: &mut Dialect) {
     }
 }
 
-/// Returns the meaning of each field in each row shape (list of field names).
+/// Returns the meanings of the fields, indexed by shape and then by column. A row's *shape* is its
+/// list of field names.
 fn shape_meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
     let field = |name: &u32| {
         dialect
@@ -81,8 +84,8 @@ fn shape_meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
         .collect()
 }
 
-/// Returns the distinct values of the fields that `select` accepts. `select` receives the meaning
-/// of a field and the meanings of all fields in its entry.
+/// Returns the distinct values of all fields for which `select` returns true. `select` receives the
+/// meaning of one field, and the meanings of all fields in the same row.
 fn distinct_values_by_meaning(
     table: &Table,
     dialect: &Dialect,
@@ -95,8 +98,8 @@ fn distinct_values_by_meaning(
     })
 }
 
-/// Like `distinct_values_by_meaning`, but `select` receives the index of the entry's shape and the
-/// interned name of a field.
+/// Like `distinct_values_by_meaning`, but `select` receives the index of the row's shape and the
+/// interned name of one field.
 fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
     let columns: Vec<Vec<usize>> = (table.shapes.iter().enumerate())
         .map(|(shape, names)| {
@@ -109,7 +112,8 @@ fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -
     if columns.iter().all(Vec::is_empty) {
         return values;
     }
-    // Most rows repeat one of the last two values, and comparing with them is faster than a set lookup.
+    // A value usually equals one of the last two values seen. Comparing it with those two is faster
+    // than a set lookup.
     let mut recent_values = [Cell::ABSENT; 2];
     for row in table.rows() {
         for value in columns[row.shape].iter().map(|column| row.values[*column]) {
@@ -122,9 +126,11 @@ fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -
     values
 }
 
-/// Infers the meanings of the fields inside requests such as `{"input": {"op": "put"}}` and
-/// `{"op": {"Insert": {"key": 1}}}`.
+/// Infers the meanings of nested fields, for files that store each request as a map. Examples are
+/// `{"input": {"op": "put"}}` and `{"op": {"Insert": {"key": 1}}}`.
 fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
+    // Simple values are stored in a compact form, but a map is stored as a full `Value`. Without
+    // full values, there are no nested fields.
     if !table.cells.has_full_values() {
         return;
     }
@@ -136,6 +142,8 @@ fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
         let Some(map) = table.cells.as_full_value(cell).and_then(Value::as_map) else {
             continue;
         };
+        // A map with a single entry may be an enum variant, such as `{"Insert": {"key": 1}}`. The
+        // fields are then in the inner map.
         let variant = map.iter().next().filter(|_| map.len() == 1);
         let fields = variant
             .and_then(|(_, content)| content.as_map())
@@ -150,7 +158,7 @@ fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
 /// Returns the entry type that a value denotes, or `None` if the value is not recognized.
 fn recognize_entry_type(table: &Table, cell: Cell) -> Option<Kind> {
     match (cell.as_int(), cell) {
-        // Porcupine records the type as a number, or as a bool that is true for a return.
+        // Porcupine writes 0 or `false` for an invocation, and 1 or `true` for a completion.
         (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
         (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
         _ => look_up(&TYPES, table.cells.as_name(cell)?),
@@ -163,7 +171,8 @@ fn infer_types(table: &Table, dialect: &mut Dialect) {
     let words = distinct_values_by_meaning(table, dialect, |field, _| field == Field::Kind);
     let mut types: Vec<_> = words.into_iter().filter_map(word_with_kind).collect();
     // A status field can also mark an invocation, as in `"status": "started"`. If the file has a
-    // start time field, only words count, because a status of 0 is then a status code.
+    // start time field, ignore statuses that are not words. In such a file, 0 is a status code and
+    // does not mean "invocation".
     if shape_meanings(table, dialect)
         .concat()
         .contains(&Field::Status)

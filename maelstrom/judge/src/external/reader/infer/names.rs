@@ -1,5 +1,6 @@
-//! Recognizes the usual field names of history entries. The user must declare the meaning of any
-//! other name with `--field`.
+//! Uses a field's name to infer what the field means in a history file. The `Field` enum lists the
+//! possible meanings, and a `Rank` is the confidence in an inferred meaning. If a name is not
+//! recognized, the user must declare its meaning with `--field`.
 
 use crate::edn::look_up;
 use crate::external::reader::field::{Field, Rank, TIME_UNITS, split_words};
@@ -15,7 +16,8 @@ const JEPSEN_NAMES: [(&str, Field); 7] = [
     ("index", Field::Index),
 ];
 
-/// Other common names, in lowercase and without separators such as `_`.
+/// Other common names for each meaning. The names are separated by spaces, and are written in
+/// lowercase without punctuation such as `_`.
 const COMMON_NAMES: [(Field, &str); 18] = [
     (Field::Kind, "kind event eventtype phase state"),
     (
@@ -89,15 +91,15 @@ const ARGUMENT_NAMES: [(Field, &str); 3] = [
     ),
 ];
 
-/// Names that often mean something else. Such a field gets the listed meaning only if no other
-/// field of the entry has that meaning.
+/// Ambiguous names. A field with one of these names gets the listed meaning only if no other field
+/// of the entry has that meaning.
 const FALLBACK_NAMES: [(Field, &str); 2] = [
     (Field::Process, "pid opid operationid requestid reqid"),
     (Field::Value, "data payload body ops operations"),
 ];
 
-/// Words that denote a time only when combined with one of `TIME_WORDS` or with a unit, as in
-/// `req_time` and `ret_ns`.
+/// Words that can begin the name of a time field, but do not denote a time on their own. They must
+/// be combined with one of `TIME_WORDS` or with a unit, as in `req_time` and `ret_ns`.
 const TIME_QUALIFIERS: [(Field, &str); 3] = [
     (Field::Start, "request req send inv submit issue issued"),
     (
@@ -107,8 +109,8 @@ const TIME_QUALIFIERS: [(Field, &str); 3] = [
     (Field::Time, "created logged event"),
 ];
 
-/// Generic words that mark a field as a time, alone or combined with a word for the start or the
-/// end, as in `wall_ts` and `t_start`.
+/// Words that mark a field as a time. A name may consist only of these words, as `wall_ts` does. It
+/// may also have a word that says which time is meant, as `t_start` does.
 const TIME_WORDS: &str =
     "timestamp timeofday datetime time ts at t when date clock wall relative monotonic";
 
@@ -137,7 +139,8 @@ pub(in crate::external) fn classify_field_name(name: &str) -> (Field, Rank) {
     })
 }
 
-/// Classifies a name such as `lock_id` or `queueName` by its stem, here `lock` or `queue`.
+/// Classifies a name with the suffix `id`, `name` or `key`, as if the suffix were not there. For
+/// example, `lock_id` is classified like `lock`, and `queueName` like `queue`.
 fn classify_identifier(words: &[String]) -> Option<Field> {
     let name = words.concat();
     let mut suffixes = ["id", "name", "key"].into_iter();
@@ -148,15 +151,17 @@ fn classify_identifier(words: &[String]) -> Option<Field> {
     }
 }
 
-/// Classifies the name of a time field. A unit is recognized only as a separate, last word, as in
-/// `end_ms`, `tsMs` and `time (ms)`.
+/// Classifies the name of a time field, given the name's words. Returns `None` if the name does not
+/// denote a time. A unit is recognized only if it is a separate word at the end, as in `end_ms`,
+/// `tsMs` and `time (ms)`.
 fn classify_time(mut words: Vec<String>) -> Option<Field> {
     let full_name = words.concat();
     let has_unit = look_up(&TIME_UNITS, words.last()?).is_some();
     words.truncate(words.len() - usize::from(has_unit));
     words.retain(|word| word != "unix" && TIME_WORDS.split(' ').all(|time_word| time_word != word));
     let rest = words.concat();
-    // Some tools join the words, as in `starttime`.
+    // A time word may also be attached without a separator, as in `starttime`, so try removing each
+    // time word as a suffix.
     let stems = TIME_WORDS
         .split(' ')
         .filter_map(|time_word| rest.strip_suffix(time_word));
@@ -164,6 +169,7 @@ fn classify_time(mut words: Vec<String>) -> Option<Field> {
         "" | "wall" | "relative" => Some(Field::Time),
         _ => look_up(&COMMON_NAMES, stem)
             .filter(|field| matches!(field, Field::Start | Field::End | Field::Duration))
+            // A qualifier on its own, such as `req`, does not denote a time.
             .or_else(|| look_up(&TIME_QUALIFIERS, stem).filter(|_| stem != full_name)),
     })
 }

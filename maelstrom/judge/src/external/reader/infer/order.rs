@@ -1,5 +1,9 @@
-//! Infers what gives the chronological order of a history's entries: their indices, their times, or
-//! their positions in the file.
+//! Infers how to put the entries of a history file in chronological order: by their indices, by
+//! their times, or by their positions in the file.
+//!
+//! A sequence of entries is *well-formed* if each client alternates between invocations and
+//! completions. The file's *dialect* stores the inferred order, along with the rest of the file's
+//! format.
 
 use std::collections::BTreeSet;
 
@@ -12,9 +16,10 @@ use crate::external::reader::pairs::pairs;
 use crate::external::reader::{Entry, NO_INDEX, Transcript};
 
 impl Transcript {
-    /// Decides whether to order the entries by index. Indices that repeat are per-client counters,
-    /// and cannot be used. Neither can the indices of a file with one entry per operation, because
-    /// they do not show which operations overlap.
+    /// Decides whether to order the entries by index. The indices are unusable in two cases:
+    ///
+    /// - Some indices repeat, which means that each client has its own counter.
+    /// - The file has one entry per operation, so the indices do not show which operations overlap.
     pub(in crate::external) fn infer_order_by_index(&mut self) {
         if self.dialect.order().is_some() || self.has_single_entry_operations || !self.has_indices()
         {
@@ -25,6 +30,8 @@ impl Transcript {
             .filter(|index| *index != NO_INDEX)
             .is_sorted_by(|a, b| a < b)
         {
+            // The second argument of `infer_order` says whether the order departs from Jepsen's
+            // conventions.
             return self.dialect.infer_order(Order::Index, false);
         }
         let mut sorted = self.entries.clone();
@@ -39,8 +46,11 @@ impl Transcript {
         }
     }
 
-    /// Decides whether to order the entries by time, if no order is set yet. Also records a fatal
-    /// problem if the times seem to be in an unrecognized field. `assign_processes` must have run.
+    /// Decides whether to order the entries by time, if no order is set yet. Call this method after
+    /// `assign_processes`.
+    ///
+    /// If the times seem to be in a field that the parser did not recognize, also sets
+    /// `fatal_problem` to a message that tells the user what to do.
     pub(in crate::external) fn infer_order_by_time(&mut self) {
         let is_order_unset = self.dialect.order().is_none();
         self.fatal_problem = (self.missing_start_or_end_hint())
@@ -82,8 +92,9 @@ impl Transcript {
         ));
     }
 
-    /// Returns whether the clients' entries are already in time order, or cannot be sorted because
-    /// some have no time.
+    /// Returns whether sorting by time is unnecessary or impossible. It is unnecessary if the
+    /// clients' entries are already in time order, and impossible if one of those entries has no
+    /// time.
     fn is_sorted_by_time_or_untimed(&self) -> bool {
         let client_entries = || self.entries.iter().filter(|entry| entry.client().is_some());
         client_entries().is_sorted_by_key(|entry| entry.timestamp)
@@ -105,8 +116,8 @@ impl Transcript {
     }
 }
 
-/// Returns whether each stretch of entries with ascending times has its own set of clients, as if
-/// per-client logs had been concatenated.
+/// Returns whether the entries look like several logs that were concatenated. The function splits
+/// the entries wherever the time decreases, and checks that no client appears in two of the parts.
 fn is_concatenated(entries: &[Entry]) -> bool {
     let mut earlier_clients: BTreeSet<u64> = BTreeSet::new();
     let mut client_entries = entries
@@ -127,7 +138,6 @@ fn is_concatenated(entries: &[Entry]) -> bool {
     true
 }
 
-/// Returns whether each client alternates between invocations and completions.
 fn is_well_formed(entries: &[Entry]) -> bool {
     pairs(entries, false).1
 }

@@ -1,7 +1,11 @@
-//! Infers the outcome of each operation from its answer, status, flag and error fields.
+//! Infers the outcome of each operation in a history file that another tool wrote.
 //!
-//! The *answer field* is a field such as `result`, which holds the response. The *function* of an
-//! operation is its name, such as `read`.
+//! Four kinds of fields can reveal an outcome. The *answer field*, such as `result`, holds the
+//! response. A *status field* holds a word or a code, such as `ok`. A *flag* is a boolean field,
+//! such as `success`. An *error field* holds the error, if any.
+//!
+//! The *function* of an operation is its name, such as `read`. Functions and field names are
+//! interned as `u32` IDs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,12 +19,14 @@ use crate::external::reader::field::{Field, is_cas};
 use crate::external::reader::{ExtraField, Transcript};
 use crate::history::Kind;
 
-/// A summary of the `value` field and the answer field in one function's completions.
+/// Records which field holds the results of one function: the `value` field or the answer field.
 #[derive(Clone, Copy, Debug, Default)]
 struct ResultFieldSummary {
-    /// Whether `value` ever differs from the invocation's value, and so holds a result.
+    /// Whether `value` appears to hold results, for example because it differs between an
+    /// invocation and its completion.
     has_result_in_value: bool,
-    /// Whether the answer field may hold anything other than a status word.
+    /// Whether the answer field appears to hold results, rather than only status words such as
+    /// `ok`.
     has_result_in_answer: bool,
     /// The interned name of the answer field.
     name: Option<u32>,
@@ -30,14 +36,16 @@ struct ResultFieldSummary {
 #[derive(Clone, Debug)]
 struct StatusField {
     answers: ResponseClassifier,
-    /// The functions whose outcome this field determines: those that set it at least once, and
-    /// compare-and-set. For any other function, the field is always `nil`, and is ignored.
+    /// The functions whose outcome this field determines. These are compare-and-set, and every
+    /// function that has a value in this field at least once. For any other function, the field is
+    /// always `nil` and is ignored.
     functions: BTreeSet<u32>,
 }
 
 impl Transcript {
-    /// Marks the answer field as a status for each function whose result is already in `value`.
-    /// `counterparts` gives the position of each completion's invocation.
+    /// Finds the functions that return their result in `value`, and treats their answer field as a
+    /// status field. `counterparts[i]` is the position of the invocation that belongs to the
+    /// completion at position `i`.
     pub(in crate::external) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
         let mut summaries: BTreeMap<u32, ResultFieldSummary> = BTreeMap::new();
         let mut is_status_word_cache: HashMap<Cell, bool> = HashMap::default();
@@ -52,6 +60,7 @@ impl Transcript {
             let answer = field.map_or(Cell::ABSENT, |field| field.value);
             let summary = summaries.entry(entry.function).or_default();
             summary.name = summary.name.or(field.map(|field| field.name));
+            // Some files record an operation in a single entry, without a separate invocation.
             let is_single_entry = entry.has_single_value || invocation.kind != Some(Kind::Invoke);
             let may_be_result = if is_single_entry {
                 !self.values_are_arguments
@@ -83,9 +92,11 @@ impl Transcript {
         }
     }
 
-    /// Returns the outcome that each value of a status, flag or error field indicates (its
-    /// *signal*). Also records the command-line options that reproduce these inferences, and a hint
-    /// about the first unrecognized word.
+    /// Returns the *signal* of each value in a status field, flag or error field. A signal is the
+    /// outcome that the value indicates.
+    ///
+    /// Also records two things for the user: the command-line options that are equivalent to these
+    /// inferences, and a hint about the first value that was not recognized.
     pub(in crate::external) fn infer_signals(&mut self) -> OutcomeSignals {
         let (statuses, conditional_function_ids) =
             (self.collect_status_fields(), self.conditional_functions());
@@ -151,8 +162,9 @@ impl Transcript {
         signals
     }
 
-    /// Calls `find` with the signals of each completion, and returns the first value that it finds.
-    /// `find` must search for unrecognized values, because it is not called if there are none.
+    /// Returns the first unrecognized value that `find` reports. `find` is called with the signals
+    /// of each completion in turn. If all values were recognized, this returns `None` without
+    /// calling `find`.
     fn find_unrecognized_value(
         &self,
         signals: &OutcomeSignals,
@@ -170,7 +182,7 @@ impl Transcript {
         })
     }
 
-    /// Returns the status fields by interned name.
+    /// Returns the status fields, keyed by their interned names.
     fn collect_status_fields(&self) -> BTreeMap<u32, StatusField> {
         let (mut statuses, mut nil_statuses) = (BTreeMap::new(), BTreeSet::new());
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
@@ -192,8 +204,9 @@ impl Transcript {
             }
         }
         for (name, function) in nil_statuses {
-            // Always record a `nil` status for a compare-and-set. A compare-and-set can be
-            // rejected, so `nil` does not prove success if other operations have a status.
+            // A `nil` status is ignored for a function that never sets this field. Compare-and-set
+            // is the exception: it can be rejected, so a missing status does not prove that it
+            // succeeded.
             let may_be_rejected = is_cas(self.cells.interned_text(function));
             if let Some(status) = statuses
                 .get_mut(&name)
@@ -206,8 +219,9 @@ impl Transcript {
         statuses
     }
 
-    /// Returns the functions to which a flag such as `swapped` applies. A function qualifies if its
-    /// name suggests a lock acquisition or a compare-and-set, or if the flag is ever true for it.
+    /// Returns the *conditional* functions. A condition flag, such as `swapped`, indicates success
+    /// only for these functions. A function is conditional if its name suggests a lock acquisition
+    /// or a compare-and-set, or if the flag is true in any of its entries.
     fn conditional_functions(&self) -> BTreeSet<u32> {
         let (mut seen, mut functions) = (BTreeSet::new(), BTreeSet::new());
         let has_conditional_name = |function| {

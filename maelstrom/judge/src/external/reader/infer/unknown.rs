@@ -1,7 +1,11 @@
-//! Looks for possible meanings of the fields whose names the reader does not recognize.
+//! Guesses the meaning of *unknown fields*: fields in a history file whose names the parser does
+//! not recognize.
 //!
-//! Most such fields are irrelevant. But a field that holds the times, the keys or the responses
-//! determines the verdict, so it must not be silently ignored.
+//! Most unknown fields are irrelevant. But a field that holds the times, the keys or the responses
+//! can change the verdict, so it must not be silently ignored.
+//!
+//! A `Transcript` is the parsed file, and an `Entry` is one of its records. The enum `Field` lists
+//! the meanings that a field can have. Field names are interned as `u32` IDs.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +18,7 @@ use crate::external::reader::{Entry, Field, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
-    /// Returns the interned names of the unknown fields, in order of first appearance.
+    /// Returns the names of the unknown fields, in order of first appearance.
     pub(crate) fn unknown_fields(&self) -> Vec<u32> {
         let mut seen = BTreeSet::new();
         let fields = self
@@ -25,21 +29,21 @@ impl Transcript {
         names.filter(|name| seen.insert(*name)).collect()
     }
 
-    /// Returns the value of the entry's field with this interned name, or `Cell::ABSENT` if the
-    /// entry has no such field. Only the fields that are stored outside of `Entry` are searched.
+    /// Returns the value of the field `name` in `entry`, or `Cell::ABSENT` if there is no such
+    /// field. This searches only the *extra* fields, which have no member of their own in `Entry`.
     pub(crate) fn field_value_by_name(&self, entry: &Entry, name: u32) -> Cell {
         let found = self.extra_fields(entry).find(|field| field.name == name);
         found.map_or(Cell::ABSENT, |field| field.value)
     }
 
-    /// Returns a copy of the transcript in which the unknown field `name` has this meaning.
+    /// Returns a copy of the transcript that interprets the unknown field `name` as `meaning`.
     pub(crate) fn with_field_meaning(&self, name: u32, meaning: Field) -> Transcript {
         let mut copy = self.clone();
         copy.has_extra_field[meaning as usize] = true;
         for field in copy.extra.iter_mut().filter(|field| field.name == name) {
             field.field = meaning;
         }
-        // If an entry already has a key, combine the new key field with it into a composite key.
+        // If an entry already has a key, combine the old key and the new one into a composite key.
         for entry in self.entries.iter().filter(|_| meaning == Field::Key) {
             if let Some(position) = self.field_position(entry, Field::Key) {
                 let parts = [
@@ -78,8 +82,10 @@ impl Transcript {
             .map(RawTime::as_float)
     }
 
-    /// Returns a message if each entry seems to hold both an invocation and its completion, but the start or end
-    /// field is unknown. Without both times, all operations would overlap, and nearly every history
+    /// Returns a hint for the user if each entry seems to describe a whole operation, but the
+    /// parser did not find both a start time and an end time.
+    ///
+    /// Both times are needed. Otherwise all operations would overlap, and nearly every history
     /// would be valid.
     pub(in crate::external) fn missing_start_or_end_hint(&self) -> Option<String> {
         let advice = "entries for whole operations need both times";
@@ -101,8 +107,9 @@ impl Transcript {
         let times = |start, end| {
             entries().map(move |entry| [start, end].map(|name| self.parse_time_field(entry, name)))
         };
-        // Two fields look like a start and an end if no operation ends before it begins, and some
-        // operation begins after the file's first operation has ended.
+        // Two fields look like start and end times if they pass three tests. No operation ends
+        // before it starts. Some operation takes time. Some operation starts after the file's first
+        // operation has ended.
         let are_start_and_end = |&[start, end]: &[u32; 2]| {
             times(start, end).all(|[start, end]| start.is_some() && (start <= end || end.is_none()))
                 && times(start, end).any(|[start, end]| start < end)
@@ -124,10 +131,12 @@ impl Transcript {
         has_end.then(|| format!("{advice}: name the first one with --field start=NAME"))
     }
 
-    /// Returns a message if an unrecognized field may hold the time. A field is a candidate if it
-    /// holds numbers or dates that increase for each client, and the file's order shows no
-    /// concurrency. That is the case if the file lists one client after another, or one operation
-    /// after another.
+    /// Returns a hint for the user if the file has no timestamps, but an unknown field may hold
+    /// them.
+    ///
+    /// The hint is given only if the order of the entries shows no concurrency: the file lists
+    /// either one client after another, or one operation after another. The field must hold numbers
+    /// or dates that increase for each client.
     pub(in crate::external) fn time_field_hint(&self) -> Option<String> {
         if !self.has_any_field(&[Field::Other])
             || self.entries.iter().any(|entry| !entry.timestamp.is_none())
@@ -158,7 +167,7 @@ impl Transcript {
             let does_time_advance = |client_entries: &&[&Entry]| {
                 time(&client_entries[0]) < client_entries.last().and_then(time)
             };
-            // Numbers that start at the same value for every client are sequence numbers, not
+            // If every client starts at the same value, the field holds sequence numbers, not
             // times.
             let have_different_starts = clients
                 .iter()

@@ -1,6 +1,8 @@
-//! Decompresses a file and decodes it to UTF-8, detecting the format from its first bytes.
+//! Decompresses a file and converts its text to UTF-8. The file's first bytes identify the
+//! compression and the encoding.
 //!
-//! This is used for histories and for other files that users write, such as node lists and suites.
+//! Eddy uses this module to read histories and other input files, such as node lists and test suite
+//! files.
 
 use std::fs::File;
 use std::io::{self, Cursor, Read};
@@ -11,8 +13,8 @@ use anyhow::{Error, Result, anyhow, bail, ensure};
 
 use super::format::not_a_history_error;
 
-/// The unsupported compression formats, each with its magic bytes, its name and its decompression
-/// command.
+/// The unsupported compression formats. Each tuple has a format's magic bytes, its name, and the
+/// command that decompresses it.
 const UNSUPPORTED_COMPRESSION_FORMATS: [(&[u8], &str, &str); 5] = [
     (b"\x28\xb5\x2f\xfd", "zstd", "zstd -dc"),
     (b"\xfd7zXZ\0", "xz", "xz -dc"),
@@ -21,21 +23,23 @@ const UNSUPPORTED_COMPRESSION_FORMATS: [(&[u8], &str, &str); 5] = [
     (b"\x04\x22\x4d\x18", "lz4", "lz4 -dc"),
 ];
 
-/// The number of leading bytes that identify an encoding.
+/// The number of leading bytes that are examined to identify the compression or the encoding.
 const MAGIC_LENGTH: u64 = 8;
 
 /// The maximum length of the text that [`read_text`] returns, in bytes. Test suite files, fault
 /// schedules and node lists are far shorter.
 pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
-/// The maximum number of gzip layers. A gzipped file can be gzipped again when it is downloaded.
-/// The limit prevents an endless loop on a file that decompresses to itself.
+/// The maximum number of nested gzip layers. One layer is not enough, because a gzipped file can be
+/// gzipped again when it is downloaded. The limit prevents an endless loop on a file that
+/// decompresses to itself.
 const MAX_GZIP_LAYERS: usize = 3;
 
 /// The number of bytes of UTF-16 that are decoded at a time.
 const UTF16_CHUNK_BYTES: u64 = 1 << 16;
 
-/// Returns the text of a file in UTF-8 or UTF-16, with or without a byte order mark, plain or gzipped.
+/// Reads a text file. The file may be in UTF-8 or UTF-16, may have a byte order mark, and may be
+/// gzipped.
 ///
 /// # Errors
 ///
@@ -59,7 +63,8 @@ pub fn read_text(path: &Path) -> Result<String> {
 ///
 /// # Errors
 ///
-/// Returns an error with advice if the encoding or compression is not supported.
+/// Returns an error if the encoding or compression is not supported. The error tells the user what
+/// to do.
 pub(in crate::external) fn decoding_reader<'a>(
     input: impl Read + 'a,
 ) -> Result<Box<dyn Read + 'a>> {
@@ -96,7 +101,8 @@ fn decode<'a>(
         }
         [0xff, 0xfe, ..] => (2, u16::from_le_bytes),
         [0xfe, 0xff, ..] => (2, u16::from_be_bytes),
-        // Detect UTF-16 without a byte order mark from the first character, which is ASCII in every history.
+        // Every history starts with an ASCII character. In UTF-16, one byte of that character is
+        // zero, which identifies the encoding even without a byte order mark.
         [1..=127, 0, ..] => (0, u16::from_le_bytes),
         [0, 1..=127, ..] => (0, u16::from_be_bytes),
         [0xef, 0xbb, 0xbf, text @ ..] => {
@@ -112,10 +118,11 @@ fn decode<'a>(
     }))
 }
 
-/// Decodes UTF-16 in chunks, so that the size limits are enforced before the whole file is in
-/// memory.
+/// Converts UTF-16 to UTF-8 one chunk at a time. The caller can therefore reject an oversized file
+/// before the whole file is in memory.
 struct Utf16Decoder<R> {
     source: R,
+    /// Converts two bytes to a UTF-16 code unit, in the file's byte order.
     decode_unit: fn([u8; 2]) -> u16,
     undecoded: Vec<u8>,
     decoded: Cursor<Vec<u8>>,
@@ -134,7 +141,8 @@ impl<R: Read> Read for Utf16Decoder<R> {
             .chunks_exact(2)
             .map(|pair| (self.decode_unit)([pair[0], pair[1]]))
             .collect();
-        // The second half of a surrogate pair may be in the next chunk.
+        // If the chunk ends with the first half of a surrogate pair, save that half for the next
+        // chunk.
         units.pop_if(|unit| !is_last && (0xd800..0xdc00).contains(unit));
         self.undecoded.drain(..2 * units.len());
         let text = String::from_utf16(&units)

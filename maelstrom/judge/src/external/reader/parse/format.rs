@@ -10,11 +10,12 @@ use crate::external::reader::infer::names::classify_field_name;
 /// The maximum length of an excerpt in an error message, in characters.
 const MAX_EXCERPT_LENGTH: usize = 40;
 
-/// The maximum number of lines, such as a title, that may precede the first operation.
+/// The maximum number of lines of prose, such as a title, that may precede the first operation.
 const MAX_TITLE_LINES: usize = 20;
 
-/// Detects the notation from the first operation. Returns the notation and the byte offset just
-/// past any leading lines of prose. A text without operations is treated as an empty EDN history.
+/// Detects whether `text` is EDN or JSON by looking at its first operation. Returns the notation,
+/// and the byte offset at which the history begins after any leading lines of prose. An empty
+/// history is treated as EDN.
 pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
     let mut start = 0;
     for line in [""]
@@ -43,7 +44,7 @@ pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
     Err(not_a_history_error(&format!("it begins with {excerpt:?}")))
 }
 
-/// Detects the notation of a map.
+/// Detects whether `map`, a text that starts with `{`, is EDN or JSON.
 fn detect_map_notation(map: &str) -> Notation {
     let key = map[1..].trim_start().strip_prefix('"');
     let after_key = key.and_then(|key| Some(key.split_once('"')?.1));
@@ -58,7 +59,9 @@ fn detect_map_notation(map: &str) -> Notation {
     }
 }
 
-/// Searches `value` for nested history entries, and returns their `jq` path, such as `.history[]`.
+/// Searches for history entries that are nested inside `value`. Returns the path to the entries in
+/// `jq` syntax, such as `.history[]`. A map counts as an entry if one of its fields names the
+/// operation's function, as `:f` does.
 pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
     if let Some(items) = value.as_seq() {
         return Some(format!("[]{}", path_to_entries(items.first()?)?));

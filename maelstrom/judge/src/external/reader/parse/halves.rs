@@ -1,4 +1,4 @@
-//! Parses the two halves of a large file in parallel.
+//! Parses the two halves of a large history file in parallel. Each entry of the history is a map.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -13,21 +13,24 @@ use super::scan::Position;
 use super::source::ChunkBuffer;
 use crate::edn::Notation;
 
-/// The minimum size of a file that is parsed on two threads, in bytes.
+/// The minimum file size for parallel parsing, in bytes.
 pub(super) const PARALLEL_MIN_BYTES: u64 = 8 << 20;
 
-/// The number of bytes after the midpoint that are searched for the start of an entry.
+/// How many bytes past the midpoint to search for the start of an entry.
 const SPLIT_SEARCH_BYTES: u64 = 1 << 16;
 
-/// The stack size of the second thread. Values may be nested hundreds of levels deep.
+/// The stack size of the second thread. Parsing is recursive, and values may be nested hundreds of
+/// levels deep.
 const STACK_BYTES: usize = 64 << 20;
 
-/// Parses a file of at least `min_bytes` bytes on two threads.
+/// Parses a file on two threads, provided that it has at least `min_bytes` bytes.
 ///
-/// Returns `None` if the file must be parsed sequentially instead. That happens if the file is too
-/// small, compressed or not in UTF-8, or if no line near the middle begins with an entry. It also
-/// happens if the file begins with prose, wraps its entries in an outer map, or has a syntax error.
-/// The sequential parser then reports any error.
+/// Returns `None` if the file must be parsed sequentially instead. That happens in these cases:
+/// - The file is too small, is compressed, or is not in UTF-8.
+/// - No line near the middle begins with an entry.
+/// - The file has text such as a title before its first entry.
+/// - The entries are wrapped in an outer map.
+/// - The file has a syntax error. The sequential parser then reports that error.
 pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Result<Option<Table>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
@@ -39,6 +42,7 @@ pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Res
     };
     let mut first_half = file.take(middle);
     let first = ChunkBuffer::read_first(&mut first_half)?;
+    // `detect` also returns the length of any leading text, such as a title. That length must be 0.
     let Ok((notation, 0)) = first.text(0).and_then(format::detect) else {
         return Ok(None);
     };
@@ -49,8 +53,8 @@ pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Res
         let first = first.parse_entries(&mut first_half, notation, 0);
         (first, second.map(|second| second.join()))
     });
-    // Both halves must parse, and the split must not fall inside a wrapper such as
-    // `{"events": […]}`. The `false` means that the first half does not end inside a wrapper.
+    // Both halves must parse without errors. In addition, the first half must not end inside an
+    // outer map such as `{"events": […]}`. The pattern `false` checks that condition.
     let (Ok((mut table, (end, false))), Ok(Ok(Ok((rest, _))))) = (first, second) else {
         return Ok(None);
     };
@@ -58,8 +62,8 @@ pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Res
     Ok(Some(table))
 }
 
-/// Returns the byte offset of the first line after `offset` that begins with a map, or `None` if
-/// there is none within `SPLIT_SEARCH_BYTES`.
+/// Finds the first line after `offset` that begins with `{`, and returns the line's byte offset.
+/// Returns `None` if there is no such line within `SPLIT_SEARCH_BYTES`.
 fn find_entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(offset))?;

@@ -1,5 +1,5 @@
-//! The reader's first stage: parses the bytes of a file into a [`Table`] of names and values,
-//! without interpreting them.
+//! The first stage of reading a history file. It parses the bytes into a [`Table`] of field names and values. Later
+//! stages decide what the fields mean.
 
 pub(super) mod encoding;
 pub(super) mod format;
@@ -11,22 +11,23 @@ use foldhash::{HashMap, HashSet};
 
 use crate::edn::{Cell, Cells};
 
-/// The number of rows in a block. The reader's last stage frees each block as soon as it has
-/// converted the block's rows, so a table adds little to peak memory use.
+/// The maximum number of rows in a block. The last stage converts the rows to history entries, and frees each block as
+/// soon as its rows are converted. The table therefore adds little to peak memory use.
 const BLOCK_ROWS: usize = 1 << 16;
 
-/// The top-level EDN maps or JSON objects of a file, one per row, in file order.
+/// The contents of a file. Each top-level EDN map or JSON object is one row, and the rows are in file order.
 #[derive(Debug, Default)]
 pub(in crate::external) struct Table {
-    /// The storage for all values and interned names. A `Cell` is a compact handle for one value.
+    /// The storage for all values and field names. A `Cell` is a compact handle for one value. Field names are
+    /// interned, and identified by a `u32`.
     pub cells: Cells,
-    /// The distinct row shapes. A shape is a list of interned field names. Most files have one or
-    /// two shapes.
+    /// The distinct row shapes. The *shape* of a row is the list of its field names. Most files have only one or two
+    /// shapes.
     pub shapes: Vec<Vec<u32>>,
     shape_indices: HashMap<Vec<u32>, u32>,
     pub blocks: Vec<Block>,
     pub is_json: bool,
-    /// The number of lines before the first map that were skipped as prose, such as a title.
+    /// The number of lines that were skipped at the start of the file because they hold other text, such as a title.
     pub title_lines: u32,
 }
 
@@ -39,13 +40,13 @@ pub(in crate::external) struct Block {
     values: Vec<Cell>,
 }
 
-/// One map of a file.
+/// One top-level EDN map or JSON object.
 #[derive(Clone, Copy)]
 pub(in crate::external) struct Row<'t> {
     pub line: u32,
-    /// The index of the row's field names in `Table::shapes`.
+    /// The index of the row's shape in `Table::shapes`.
     pub shape: usize,
-    /// The value of each field of the shape.
+    /// The values of the row's fields, in the same order as the field names in its shape.
     pub values: &'t [Cell],
 }
 
@@ -72,7 +73,7 @@ impl Table {
             .flat_map(|block| block.rows(&self.shapes))
     }
 
-    /// Returns the distinct field names, in order of first appearance.
+    /// Returns the IDs of the distinct field names, in order of first appearance.
     pub fn names(&self) -> Vec<u32> {
         let mut seen = HashSet::default();
         let names = self.shapes.iter().flatten().copied();
@@ -86,7 +87,7 @@ impl Table {
             .last()
             .is_none_or(|block| block.rows.len() == BLOCK_ROWS)
         {
-            // The next block is about as large as the last one.
+            // Expect the new block to hold about as many values as the previous block.
             let size = self.blocks.last().map_or(0, |block| block.values.len());
             self.blocks.push(Block {
                 rows: Vec::new(),
@@ -108,7 +109,7 @@ impl Table {
         index
     }
 
-    /// Appends the rows of `rest`, adding `line_offset` to their line numbers.
+    /// Appends the rows of another table, and adds `line_offset` to their line numbers.
     fn append(&mut self, rest: Table, line_offset: u32) {
         let remapping = self.cells.append(&rest.cells);
         let shapes: Vec<u32> = (rest.shapes.iter())

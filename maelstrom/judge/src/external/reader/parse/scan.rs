@@ -1,11 +1,12 @@
-//! Scans EDN or JSON text into history entries. An entry is a map, and the scanner returns the
-//! names and values of its fields.
+//! Reads history entries from EDN or JSON text. An entry is a map, and the scanner returns the
+//! names and values of its fields. Each value is returned as a `Cell`, a compact handle into a
+//! `Cells` store.
 //!
 //! The entries of a file usually have the same fields in the same order. The scanner therefore
-//! first tries the name that the previous entry had at the same position.
+//! expects the field names of the previous entry, and parses a name only if the text differs.
 //!
-//! The scanner interprets a name only to distinguish an entry from a wrapper *document*: an outer
-//! map that contains a list of entries.
+//! Some files wrap their list of entries in an outer map, called a wrapper *document*. The scanner
+//! uses the meanings of field names only to tell such a document from an entry.
 
 use foldhash::HashMap;
 
@@ -17,15 +18,16 @@ use crate::external::reader::infer::names::classify_field_name;
 #[derive(Debug, Default)]
 pub(super) struct FieldNameCache {
     by_cell: HashMap<Cell, FieldName>,
-    /// For the first, second and each further field of an entry: the raw text that last preceded
-    /// the field's value, and the name in that text. The text starts at the end of the previous
-    /// value.
+    /// One pair per field of the most recent entry, in order. The first part is the raw text from
+    /// the end of the previous value to the start of this field's value. The second part is the
+    /// field name in that text.
     by_position: Vec<(Vec<u8>, FieldName)>,
-    /// A separate cache for the field `edn`, in which Eddy's JSON repeats the whole entry as EDN.
+    /// A separate cache for the names inside the `edn` field. In the JSON histories that Eddy
+    /// writes, that field holds a copy of the whole entry in EDN.
     edn_names: Option<Box<FieldNameCache>>,
 }
 
-/// The maximum number of fields per entry whose order is cached.
+/// The maximum length of `FieldNameCache::by_position`.
 const MAX_CACHED_FIELDS: usize = 256;
 
 /// The name of a field.
@@ -33,20 +35,22 @@ const MAX_CACHED_FIELDS: usize = 256;
 struct FieldName {
     /// The interned name.
     interned: u32,
-    /// The usual meaning of this name.
+    /// The meaning that this name usually has, and the confidence in that meaning.
     default_meaning: (Field, Rank),
 }
 
-/// The fields of the entry that was read last.
+/// The fields of the most recently read entry.
 #[derive(Debug, Default)]
 pub(super) struct Fields {
+    /// The line on which the entry starts.
     pub line: u32,
+    /// The interned field names, in the same order as `values`.
     pub names: Vec<u32>,
     pub values: Vec<Cell>,
 }
 
-/// The position of a scanner, and whether the scanner is inside a wrapper document such as
-/// `{"events": [{…}, …], …}`.
+/// A scanner's position in the text. The `bool` is `true` while the scanner is inside a wrapper
+/// document, such as `{"events": [{…}, …], …}`.
 pub(super) type Position = (TextPosition, bool);
 
 /// The beginning of a text.
@@ -80,9 +84,10 @@ impl<'t> Scanner<'t> {
         (self.reader.position, self.is_in_document)
     }
 
-    /// Skips the text between entries: enclosing brackets, comments, record tags, and Markdown code
-    /// fences that were copied from a README or a chat. Returns the first byte after the skipped
-    /// text, or `None` at the end of the text.
+    /// Skips the text between entries: enclosing brackets, comments, EDN tags such as
+    /// `#jepsen.history.Op`, and Markdown code fences. (A history that was pasted from a README or
+    /// a chat may include the fences.) Returns the first byte after the skipped text, or `None` at
+    /// the end of the text.
     pub fn skip_to_next_entry(&mut self) -> Result<Option<u8>, ParseError> {
         while let Some(byte) = self.reader.skip_to_token()? {
             if byte == b'{' {
@@ -107,7 +112,7 @@ impl<'t> Scanner<'t> {
         Ok(None)
     }
 
-    /// Reads the fields of the next entry. Returns `false` at the end of the text.
+    /// Reads the next entry into `fields`. Returns `false` if there are no more entries.
     pub fn read_entry(
         &mut self,
         cells: &mut Cells,
@@ -148,6 +153,9 @@ impl<'t> Scanner<'t> {
                 },
             };
             let (field, rank) = field_name.default_meaning;
+            // Check whether this field holds a list of entries, which would make the map a wrapper
+            // document. The check is unnecessary once the map has had a process or function field.
+            // It is also skipped for Jepsen's own field names, such as `value`.
             if !is_operation && rank < Rank::Jepsen && self.try_enter_list(field)? {
                 self.is_in_document = true;
                 return self.read_entry(cells, names, fields);
@@ -156,8 +164,8 @@ impl<'t> Scanner<'t> {
                 .reader
                 .read_value(cells)
                 .map_err(|error| match notation {
-                    // A missing bracket is detected much later, so report the line on which the entry
-                    // starts.
+                    // If a closing bracket is missing, the parser fails far past the mistake.
+                    // Report the start of the entry instead.
                     Notation::Edn => ParseError {
                         offset: start.byte_offset,
                         ..error
@@ -172,7 +180,7 @@ impl<'t> Scanner<'t> {
                 fields.values.push(value);
             }
         }
-        // Eddy's JSON also contains each entry as EDN, which takes precedence.
+        // If the entry has an `edn` field, parse that copy of the entry and use its fields instead.
         if let Some(edn) = cells.as_name(edn).map(str::to_owned) {
             let text_position = TextPosition {
                 byte_offset: 0,
@@ -204,9 +212,12 @@ impl<'t> Scanner<'t> {
         Ok(false)
     }
 
-    /// Returns whether the next map is an entry, rather than part of an operation's value, such as
-    /// a micro-operation or a bank account. A process, time or index field always marks an entry. A
-    /// function, type or value field does so only if the enclosing field has no known meaning.
+    /// Returns whether the next map is an entry. The map could also be part of an operation's
+    /// value, such as a micro-operation or a bank account.
+    ///
+    /// A map with a process, time or index field is always an entry. A map with only a function,
+    /// type or value field is an entry if `is_in_unknown_field` is set, which means that the name
+    /// of the enclosing field is not recognized.
     fn is_entry(&mut self, is_in_unknown_field: bool) -> Result<bool, ParseError> {
         let (saved_position, mut cells) = (self.reader.position, Cells::default());
         let map = self.reader.read_value(&mut cells)?;
@@ -221,8 +232,8 @@ impl<'t> Scanner<'t> {
         }))
     }
 
-    /// Skips the rest of the enclosing map after a list of entries, stopping early at another list
-    /// of entries.
+    /// Skips the fields of a wrapper document that follow a list of entries. If one of those fields
+    /// holds another list of entries, stops inside that list.
     fn skip_rest_of_document(&mut self) -> Result<(), ParseError> {
         let (mut cells, mut names) = (Cells::default(), FieldNameCache::default());
         while self.read_field_name(&mut cells, &mut names, 0)?.is_some() {
@@ -262,7 +273,8 @@ impl<'t> Scanner<'t> {
             }
         });
         self.reader.read_key_separator()?;
-        // Cache the text only if it contains no line break, and cannot be the prefix of a longer name.
+        // Cache the text only if it has no line break and ends in a delimiter. Without the
+        // delimiter, the text could also match the start of a longer name.
         let text = &rest[..rest.len() - self.reader.rest().len()];
         let is_complete_name = text.ends_with(' ') || text.ends_with("\":");
         if is_complete_name

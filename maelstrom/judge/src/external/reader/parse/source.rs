@@ -14,12 +14,13 @@ use crate::edn::{Notation, ParseError};
 /// The number of bytes that are read at a time. A chunk of this size fits in the CPU cache.
 const CHUNK_BYTES: usize = 1 << 19;
 
-/// The maximum size of a history entry in bytes: one map or object, including the comments before
-/// it. A parsed entry can take twenty times as much memory as its text. 64 MiB is enough for a read
-/// that returns several million elements.
+/// The maximum size of a history entry, in bytes. An entry is one EDN map or JSON object, together
+/// with any comments that precede it. The limit bounds memory use, because a parsed entry can take
+/// twenty times as much memory as its text. 64 MiB is enough for a read operation that returns
+/// several million elements.
 pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
-/// Parses a file, on two threads if it is large.
+/// Parses a file. A large file is split into two halves, which are parsed in parallel.
 pub(in crate::external) fn parse_file(path: &Path) -> Result<Table> {
     match halves::parse_in_parallel(path, PARALLEL_MIN_BYTES)? {
         Some(table) => Ok(table),
@@ -37,6 +38,7 @@ pub(in crate::external) fn parse(
         Some(notation) => (notation, 0),
         None => format::detect(chunks.text(0)?)?,
     };
+    // The text before `start` is prose, such as a title.
     let title_lines = encoding::count_line_endings(&chunks.bytes[..start]);
     let (table, _) = chunks.parse_entries(source, notation, start)?;
     Ok(Table {
@@ -73,8 +75,9 @@ impl ChunkBuffer {
         Ok(())
     }
 
-    /// Returns the buffered text, without an incomplete character at its end. `lines_before` is the
-    /// number of lines before the buffer, for error messages.
+    /// Returns the buffered text. If the buffer ends in the middle of a UTF-8 character, that
+    /// character is left out. `lines_before` is the number of lines that precede the buffer in the
+    /// file. It is used only in error messages.
     pub fn text(&self, lines_before: u32) -> Result<&str> {
         match std::str::from_utf8(&self.bytes) {
             Ok(text) => Ok(text),
@@ -90,8 +93,8 @@ impl ChunkBuffer {
         }
     }
 
-    /// Parses all entries in file order, and returns them with the scanner's position at the end of
-    /// the text. `start` is the byte offset at which parsing begins.
+    /// Parses all entries in file order, and returns them together with the scanner's final
+    /// position. `start` is the byte offset at which parsing begins.
     pub fn parse_entries(
         mut self,
         source: &mut dyn Read,
@@ -103,6 +106,8 @@ impl ChunkBuffer {
             ..Table::default()
         };
         let (mut names, mut fields) = (FieldNameCache::default(), Fields::default());
+        // A `Position` is a pair. Its first part is the location in the text. Its second part says
+        // whether the scanner is inside a document that wraps the entries.
         let mut position = START_POSITION;
         position.0.byte_offset = start;
         position.0.line += encoding::count_line_endings(&self.bytes[..start]);
@@ -114,6 +119,7 @@ impl ChunkBuffer {
             let text = self.text(lines_before)?;
             let mut scanner = Scanner::new(text, notation, position);
             let end = loop {
+                // `read_entry` returns `false` at the end of the text.
                 match scanner.read_entry(&mut table.cells, &mut names, &mut fields) {
                     Ok(true) => {}
                     Ok(false) => break Ok(scanner.position()),
@@ -150,9 +156,9 @@ impl ChunkBuffer {
     }
 }
 
-/// Returns the error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. A syntax error in a
-/// long file looks the same, because the parser retries with more text after any error. The message
-/// therefore includes the parser's error.
+/// Returns the error for an entry that is longer than [`MAX_ENTRY_BYTES`]. The real cause may be a
+/// syntax error: after any parse error, the parser retries with more text, until it reaches this
+/// limit. The message therefore includes `parse_error`.
 fn entry_too_long_error(bytes: &[u8], line: u32, parse_error: Option<ParseError>) -> anyhow::Error {
     let leading_whitespace_len = bytes.len() - bytes.trim_ascii_start().len();
     let limit_mib = MAX_ENTRY_BYTES >> 20;

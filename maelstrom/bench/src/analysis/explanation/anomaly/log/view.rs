@@ -1,4 +1,5 @@
-//! Extracts the offsets and messages that sends and polls observed in a Kafka-style log.
+//! Extracts each operation's view of a Kafka-style log: the messages that the operation sent or polled, and their
+//! offsets.
 
 use std::collections::BTreeSet;
 
@@ -7,17 +8,18 @@ use crate::explanation::phrases::list;
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// The messages of one key that an operation sent or polled, with their offsets.
+/// The messages that one operation sent to a key, or polled from that key.
 #[derive(Clone)]
 pub(in crate::analysis::explanation) struct LogView<'a> {
     pub operation: &'a Operation,
     /// `true` if the operation sent the messages, and `false` if it polled them.
     pub is_send: bool,
+    /// The messages, as `(offset, message)` pairs.
     pub messages: Vec<(i64, &'a Value)>,
 }
 
 impl<'a> LogView<'a> {
-    /// Returns each successful operation's view of `key`, in completion order.
+    /// Returns the views of `key` from all successful operations, in completion order.
     pub fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<LogView<'a>> {
         let mut views = Vec::new();
         for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
@@ -63,7 +65,7 @@ impl<'a> LogView<'a> {
         format!("{action}, at offset {offsets}.")
     }
 
-    /// Returns whether this is a poll and `offset` lies strictly between its first and last offsets.
+    /// Returns whether this view is a poll whose lowest offset is below `offset` and whose highest offset is above it.
     pub fn poll_spans_offset(&self, offset: i64) -> bool {
         let (first, last) = self.offset_range();
         !self.is_send && first < offset && offset < last
@@ -81,11 +83,11 @@ pub(in crate::analysis::explanation) fn keys<'a>(records: &Records<'a>) -> BTree
     keys.collect()
 }
 
-/// Returns whether the run has several keys, and the last message of every key was never polled.
+/// Returns whether the polls missed the last message of every key. Returns false if the run has fewer than two keys.
 pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
     let keys = keys(records);
     let is_unpolled = |key: &&Value| {
-        // The highest offset that was polled, and the highest offset that was assigned to a send.
+        // Index 0 holds the highest polled offset, and index 1 holds the highest offset of a sent message.
         let mut max_offsets = [None; 2];
         for view in LogView::all_for_key(records, key) {
             let max_offset = &mut max_offsets[usize::from(view.is_send)];

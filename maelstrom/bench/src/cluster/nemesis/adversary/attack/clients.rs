@@ -1,9 +1,12 @@
-//! The adversary's client requests: bursts to the isolated leader (the victim), probes of the connected nodes, and
-//! reads of acknowledged writes.
+//! Sends the adversary's client requests. The **adversary** is a nemesis that attacks a cluster in rounds. In a typical
+//! round, it isolates the leader, which is called the **victim**.
 //!
-//! The attack proceeds in rounds. A **burst** is a quick series of requests at the start of a round. A **probe** is one
-//! write and up to two reads, sent to a node that is not isolated. Most delays scale with the **failover time**, the
-//! time that the cluster takes to replace an isolated leader.
+//! The adversary sends three kinds of requests. A **burst** is a quick series of requests to the victim at the start of
+//! a round. A **probe** is one write and up to two reads, sent to a node that is not isolated. A **read-back** is a
+//! read on an isolated node, sent right after another node has acknowledged a write to the same key.
+//!
+//! Most delays scale with the **failover time**, which is the time that the cluster takes to replace an isolated
+//! leader. A **move** is one step of a round. When a failing run is minimized, some of its moves are removed.
 
 use std::time::Duration;
 
@@ -15,11 +18,11 @@ use crate::nemesis::adversary::Move;
 use crate::nemesis::adversary::round::{Burst, EndCondition, KEY_COUNT, SHARED_KEY_COUNT};
 use crate::text::counted;
 
-/// The time between two requests of a burst, so that a node handles them separately.
+/// The time between consecutive requests of a burst. The gap makes the node handle each request separately.
 const BURST_GAP: Duration = Duration::from_millis(2);
 
-/// How long to wait for evidence of a leader before probing anyway, as a multiple of the failover time. A leaderless
-/// cluster never produces such evidence.
+/// Probing normally starts when the adversary sees evidence of a leader, but a leaderless cluster never produces such
+/// evidence. As a fallback, probing starts after this multiple of the failover time.
 const FALLBACK_PROBE_DELAY_FACTOR: f64 = 2.0;
 
 /// A read or a write of a key.
@@ -32,7 +35,8 @@ enum Access {
 /// The state of the periodic probes.
 #[derive(Default)]
 pub(super) struct ProbeState {
-    /// Incremented to cancel scheduled probes: a probe from an earlier generation is ignored.
+    /// Each scheduled probe carries the generation in which it was scheduled. Incrementing this number cancels all
+    /// scheduled probes.
     generation: u64,
     /// The number of probes since the last call to [`stop`](ProbeState::stop).
     count: u64,
@@ -54,7 +58,8 @@ impl Attack {
         self.schedule(delay, Task::Probe(self.probes.generation));
     }
 
-    /// Starts probing after a long delay, unless [`start_probing`](Attack::start_probing) is called first.
+    /// Starts probing after a long delay. A call to [`start_probing`](Attack::start_probing) in the meantime cancels
+    /// this fallback.
     pub(super) fn schedule_fallback_probe(&mut self) {
         self.schedule(
             self.failover_multiple(FALLBACK_PROBE_DELAY_FACTOR),
@@ -82,7 +87,7 @@ impl Attack {
             let other_read = Access::Read(self.round.read_key);
             self.schedule_request(Duration::ZERO, Move::ReadOtherKey, node, other_read);
         }
-        // Do not overwrite the last acknowledged key until a read has shown whether its value was lost.
+        // Write a different key, so that the read above can show whether the last acknowledged write was lost.
         let key = acknowledged_key.map_or(0, |key| (key + 1) % SHARED_KEY_COUNT);
         self.schedule_request(Duration::ZERO, Move::Round, node, Access::Write(key));
         let delay = self.random_failover_multiple(0.15, 0.45);
@@ -119,6 +124,7 @@ impl Attack {
         }
     }
 
+    /// Handles the acknowledgement of a write.
     pub(super) fn on_acknowledgement(&mut self, request: Request, cx: &FaultContext<'_>) {
         let key = request.key;
         let is_first = self.probes.last_acknowledged_key.replace(key).is_none();
@@ -128,9 +134,9 @@ impl Attack {
             }
             return;
         }
-        // Ignore writes that an isolated node acknowledges. In a cluster that stays available during partitions, they
-        // would end every round immediately. An acknowledgement from an earlier victim that is now reconnected does
-        // count, because it means that a leader has just committed entries from an old term.
+        // Ignore acknowledgements from isolated nodes. If the cluster stays available during partitions, such
+        // acknowledgements would end every round immediately. However, do not ignore a former victim that has been
+        // reconnected. Its acknowledgement means that a leader has just committed entries from an old term.
         if self.isolated_nodes.contains(&request.node) {
             return;
         }
@@ -152,14 +158,14 @@ impl Attack {
             }
             self.end_round();
         } else if self.round.end_condition == EndCondition::Takeover && !self.awaits_end_condition {
-            // The round was extended only to wait for this acknowledgement, so end it now.
+            // The takeover has already happened, and the round was waiting only for this acknowledgement.
             self.schedule(Duration::ZERO, Task::EndRound(self.round.number));
         }
     }
 
-    /// Ends the setup round (round 0) by writing the remaining keys, because a read of a missing key proves little.
-    /// Meanwhile, the adversary learns which broadcasts occur in a healthy cluster, so that it can recognize elections
-    /// later.
+    /// Finishes the setup round (round 0) after its first acknowledged write. Writes all remaining keys, because a
+    /// later read of a missing key would prove little. Until the round ends, the adversary learns which messages the
+    /// nodes broadcast in a healthy cluster, so that it can recognize elections later.
     fn end_setup_round(&mut self, node: usize) {
         self.probes.stop();
         self.awaits_end_condition = false;
@@ -167,14 +173,14 @@ impl Attack {
         for key in 1..KEY_COUNT {
             self.schedule_request(Duration::ZERO, Move::Burst(key), node, Access::Write(key));
         }
-        // Wait at least as long as the setup round has taken so far. That time included an election, so it is long
-        // enough to observe a heartbeat.
+        // Keep learning for at least as long as the setup round has taken so far. The cluster elected a leader in that
+        // time, so the same amount of time is enough to observe a heartbeat.
         let delay = (self.now - self.round_start).max(DEFAULT_FAILOVER_TIME / 2);
         self.schedule(delay, Task::EndRound(0));
     }
 
-    /// Schedules a request as part of the move (attack step) `kind`, and returns true. Returns false instead if that
-    /// move was removed to minimize a failing run.
+    /// Schedules a request that belongs to the move `kind`. Returns whether the request was scheduled. It is not
+    /// scheduled if minimization has removed the move.
     fn schedule_request(
         &mut self,
         delay: Duration,

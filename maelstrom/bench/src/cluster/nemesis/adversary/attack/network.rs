@@ -1,7 +1,9 @@
-//! The adversary's network faults: partitions, message loss, and late delivery of dropped messages.
+//! The network faults of the *adversary*, a nemesis that reacts to the cluster's traffic. It partitions the network,
+//! drops messages, and later delivers some of the dropped messages.
 //!
-//! The attack proceeds in rounds. A typical round isolates the apparent leader, called the **victim**. Delays scale
-//! with the **failover time**, the time that the cluster takes to replace an isolated leader.
+//! An attack proceeds in rounds. A typical round isolates the node that appears to be the leader, called the
+//! **victim**. The **failover time** is the time that the cluster takes to replace an isolated leader. The adversary
+//! expresses its delays as multiples of that time.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
@@ -14,21 +16,23 @@ use crate::nemesis::{Fault, FaultContext, FaultRecord, Loss};
 use crate::net::{DroppedMessage, EndpointId};
 use crate::text::counted;
 
-/// The fraction of messages on healthy links that a lossy round drops.
+/// The probability of dropping each message, in a round that has message loss.
 const LOSS_PROBABILITY: f64 = 0.2;
 
-/// The probability that an eligible dropped message is delivered late. It is well below 1 because delivering all
-/// eligible messages would largely preserve their original order.
+/// When the adversary considers a dropped message for late delivery, it delivers the message with this probability. The
+/// value is well below 1, because delivering all of the messages would largely preserve their original order.
 const LATE_DELIVERY_PROBABILITY: f64 = 0.25;
 
-/// The number of dropped messages that count as recent. This covers about two rounds of an attack on a three-node Raft
-/// cluster.
+/// How many of the most recently dropped messages are considered for late delivery. A three-node Raft cluster loses
+/// about this many messages in two rounds.
 const RECENT_MESSAGE_COUNT: usize = 60;
 
-/// The number of dropped messages from and to a new leader that are considered for late delivery.
+/// How many dropped messages are considered for late delivery when a new leader appears. Only the messages sent by or
+/// to the new leader are counted.
 const NEW_LEADER_MESSAGE_COUNT: usize = 200;
 
-/// The maximum delay before a late message arrives, as a multiple of the failover time.
+/// Once the adversary decides to deliver a dropped message, the message arrives within this fraction of the failover
+/// time.
 const MAX_LATE_DELAY_FACTOR: f64 = 0.02;
 
 impl Attack {
@@ -38,7 +42,8 @@ impl Attack {
             .collect()
     }
 
-    /// Chooses the nodes that the round isolates, and records the choice in the history.
+    /// Chooses the nodes to isolate in this round, and records the choice in the history. These nodes are the victim
+    /// and possibly a few others, but always a minority.
     pub(super) fn choose_victims(&mut self, cx: &FaultContext<'_>) {
         let mut connected_nodes = self.connected_nodes(cx);
         let previously_isolated = std::mem::take(&mut self.isolated_nodes);
@@ -54,9 +59,10 @@ impl Attack {
             let nodes = connected_nodes.iter().copied();
             nodes.max_by_key(|node| self.traffic.recent_send_count(*node))
         };
+        // The likely leader is the node that last sent a broadcast or, failing that, the busiest sender.
         let victim = last_broadcaster
             .or_else(busiest_sender)
-            .expect("only a minority is isolated");
+            .expect("a majority of the nodes is still connected");
         let max_minority_size = (cx.nodes.len() - 1) / 2;
         let extra_nodes = connected_nodes.into_iter().filter(|node| *node != victim);
         let extra_nodes: Vec<usize> = extra_nodes
@@ -152,8 +158,8 @@ impl Attack {
         self.deliver_random_subset(RECENT_MESSAGE_COUNT, |_| true, "", cx);
     }
 
-    /// Delivers old messages that were sent by or to a new leader. The leader may mistake these messages, or the
-    /// replies to them, for messages of its new term.
+    /// Delivers some of the dropped messages that were sent by or to `node`, which has just become the leader. A buggy
+    /// leader may treat these messages, or the replies to them, as part of its new term.
     pub(super) fn deliver_messages_involving(&mut self, node: usize, cx: &FaultContext<'_>) {
         let endpoint = EndpointId::of_node(node);
         let involves_node = |dropped: &DroppedMessage| {
@@ -163,7 +169,8 @@ impl Attack {
         self.deliver_random_subset(NEW_LEADER_MESSAGE_COUNT, involves_node, &description, cx);
     }
 
-    /// Delivers old messages to a candidate, which may mistake them for votes in the current election.
+    /// Delivers some of the dropped messages that were sent to `node`, which has just started an election. A buggy
+    /// candidate may count an old vote in the current election.
     pub(super) fn deliver_messages_to(&mut self, node: usize, cx: &FaultContext<'_>) {
         let involves_node =
             |dropped: &DroppedMessage| dropped.message.dest == EndpointId::of_node(node);
@@ -171,8 +178,9 @@ impl Attack {
         self.deliver_random_subset(RECENT_MESSAGE_COUNT, involves_node, &description, cx);
     }
 
-    /// Delivers a random subset of the newest `count` dropped messages that satisfy `is_eligible`. `description` is a
-    /// phrase that identifies these messages in the history entry, such as ` from and to n1`.
+    /// Finds the newest `count` dropped messages that satisfy `is_eligible`, and delivers a random subset of them.
+    /// `description` is inserted into the history entry after the words "dropped messages". An example is
+    /// `" from and to n1"`.
     fn deliver_random_subset(
         &mut self,
         count: usize,

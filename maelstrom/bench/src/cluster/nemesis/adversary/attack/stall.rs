@@ -1,8 +1,8 @@
-//! Stalls: periods in which the adversary holds back all messages between nodes. The messages are delivered when the
+//! Implements stalls. During a *stall*, the adversary holds back all messages between nodes. It delivers them when the
 //! stall ends.
 //!
-//! Each round of the attack has at most one stall. Its times are multiples of the **failover time**, the time that the
-//! cluster takes to replace an isolated leader.
+//! The adversary attacks in rounds, and each round has at most one stall. A stall's start delay and length are given as
+//! multiples of the *failover time*, which is the time that the cluster takes to replace an isolated leader.
 
 use std::time::Duration;
 
@@ -13,22 +13,26 @@ use crate::nemesis::adversary::round::Stall;
 use crate::nemesis::partition::Blocked;
 use crate::net::EndpointId;
 
-/// The maximum time that a stall waits for the next election to start, as a multiple of the failover time.
+/// The maximum length of a stall that is meant to end at the next election, as a multiple of the failover time.
 pub(super) const MAX_STALL_FACTOR: f64 = 2.0;
 
 /// The state of a round's stall.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StallState {
-    /// The stall starts as soon as a node starts an election.
+    /// The stall will start as soon as a node starts an election.
     WaitingForCandidacy,
+    /// A task to start the stall has been scheduled.
     Scheduled,
     /// The stall started at this time.
     Active(Duration),
+    /// The round has no stall, or its stall has ended.
     Inactive,
 }
 
 impl Attack {
+    /// Prepares the current round's stall. `self.round.stall` is the plan for the stall, and `self.stall` is its state.
     pub(super) fn plan_stall(&mut self) {
+        // `try_move` returns false if the stall was removed in order to minimize a failing run.
         self.round.stall = self.round.stall.filter(|_| self.try_move(Move::Stall));
         self.stall = match self.round.stall {
             None => StallState::Inactive,
@@ -43,8 +47,8 @@ impl Attack {
         };
     }
 
-    /// Handles the start of an election by a node that is not isolated. A `Stall::AtCandidacy` starts at the round's
-    /// first election and ends at the next election. Other stalls are unaffected.
+    /// Called when a node that is not isolated starts an election. If the round's stall is a `Stall::AtCandidacy`, the
+    /// first election starts the stall and the second election ends it. Elections do not affect a `Stall::Timed`.
     pub(super) fn advance_stall(&mut self) {
         let round = self.round.number;
         match (self.stall, self.round.stall) {
@@ -59,8 +63,8 @@ impl Attack {
         }
     }
 
-    /// Starts a stall that lasts at most `length` times the failover time. This cuts all links, and the network keeps
-    /// the dropped messages so that `end_stall` can deliver them.
+    /// Starts a stall that lasts at most `length` times the failover time. The stall is implemented as a partition that
+    /// cuts all links. The network keeps the messages that it drops, so `end_stall` can still deliver them.
     pub(super) fn start_stall(&mut self, length: f64, cx: &mut FaultContext<'_>) {
         let nodes = 0..cx.nodes.len();
         if nodes.len() < 2 {
@@ -81,8 +85,8 @@ impl Attack {
         );
     }
 
-    /// Ends the stall, if one is active, and restores the round's own partition. Delivers the held-back messages in
-    /// order, except on the links that this partition cuts.
+    /// Ends the stall, if one is active. The round may also have an ordinary partition (`self.blocked`), and the links
+    /// that it cuts stay cut. On all other links, the held-back messages are delivered in order.
     pub(super) fn end_stall(&mut self, cx: &mut FaultContext<'_>) {
         let StallState::Active(stall_start) = self.stall else {
             return;

@@ -1,5 +1,5 @@
-//! A query that checks that all nodes agree on the values of transactional registers. Any write may win, as long as the
-//! same write wins on every node.
+//! A query that checks whether all nodes agree on the values of transactional registers. Any write may win, as long as
+//! the same write wins on every node.
 
 use std::collections::BTreeMap;
 
@@ -10,9 +10,10 @@ use crate::runner::WarningKind;
 use crate::runner::audit::short_excerpt;
 
 pub(in super::super) struct AgreementQuery {
-    /// Each key with all writes that clients requested for it. Each key has at least one acknowledged write.
+    /// The keys to read. Each key is paired with all writes that clients attempted on that key. At least one of those
+    /// writes was acknowledged.
     keys: Vec<(i64, Vec<Write>)>,
-    /// The values in each node's last reply, in the same order as `keys`.
+    /// Maps a node's index to the values in its last reply. The values are in the same order as `keys`.
     values: BTreeMap<usize, Vec<Json>>,
 }
 
@@ -24,13 +25,14 @@ impl AgreementQuery {
         }
     }
 
-    /// Returns the value of `keys[position]` on each node that has replied.
+    /// Returns a `(node index, value)` pair for each node that has replied. The value is that of `keys[position]`.
     fn values_at(&self, position: usize) -> impl Iterator<Item = (usize, &Json)> {
         let answers = self.values.iter();
         answers.map(move |(node, values)| (*node, &values[position]))
     }
 
-    /// Returns the positions of the keys that are missing on some node or have different values on different nodes.
+    /// Returns the positions in `keys` of the disputed keys. A key is disputed if some node lacks it, or if two nodes
+    /// have different values for it.
     fn disputed_positions(&self) -> impl Iterator<Item = usize> {
         (0..self.keys.len()).filter(|position| {
             let first = self.values_at(*position).next().map(|(_, value)| value);
@@ -45,6 +47,7 @@ impl Query for AgreementQuery {
         read_txn_request(self.keys.iter().map(|(key, _)| *key))
     }
 
+    /// Records a node's reply. Returns `false` if the reply is malformed or is an error.
     fn observe(&mut self, node: usize, reply: &Json) -> bool {
         let values = self.keys.iter().map(|(key, _)| {
             let value = txn_read_value(reply, *key)?;
@@ -57,6 +60,7 @@ impl Query for AgreementQuery {
         true
     }
 
+    /// Returns the number of disputed keys, or `None` if `node` has not replied yet.
     fn deficit(&self, node: usize) -> Option<u64> {
         let has_answered = self.values.contains_key(&node);
         has_answered.then(|| self.disputed_positions().count() as u64)

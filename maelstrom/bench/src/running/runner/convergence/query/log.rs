@@ -1,4 +1,5 @@
-//! A query that reads the messages of one Kafka key. A node may need several polls to return them all.
+//! Checks that each node eventually returns all acknowledged messages of one key in the `kafka` workload. A node may
+//! need several polls to return all of these messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,20 +9,22 @@ use super::{Discrepancy, Query, holder_clause, parse_array, parse_integer};
 use crate::edn::Value;
 use crate::history::Operation;
 
-/// An `(offset, message)` pair.
+/// An entry of the key's log, as an `(offset, message)` pair.
 type Message = (i64, i64);
 
 pub(in super::super) struct LogQuery {
     key: String,
     acked_messages: BTreeSet<Message>,
+    /// The progress of each node, by node index.
     readers: BTreeMap<usize, PollProgress>,
 }
 
 /// The progress of the polls on one node.
 struct PollProgress {
+    /// The acknowledged messages that the node has not returned yet.
     missing: BTreeSet<Message>,
-    /// The offset at which the next poll starts. As in the workload's client, it is either 0 or the offset just after a
-    /// returned message.
+    /// The offset at which the next poll starts. It is either 0 or one more than the offset of a message that the node
+    /// has returned. The workload's own clients choose their offsets in the same way.
     position: i64,
 }
 
@@ -41,6 +44,7 @@ impl LogQuery {
         })
     }
 
+    /// Returns this key's entries in a reply to a poll, or `None` if the reply is an error or is malformed.
     fn messages_in(&self, reply: &Json) -> Option<Vec<Message>> {
         let pairs = parse_array(&reply.get("msgs")?[&self.key])?.iter();
         pairs
@@ -65,6 +69,7 @@ impl Query for LogQuery {
             reader.position = reader.position.max(message.0.saturating_add(1));
         }
         let first_missing = reader.missing.first();
+        // If the node skipped a message, poll again from the start of the log.
         if first_missing.is_some_and(|(offset, _)| *offset < reader.position) {
             reader.position = 0;
         }
@@ -77,6 +82,7 @@ impl Query for LogQuery {
         }
         let key = Value::from(self.key.as_str());
         let reader = self.reader(node);
+        // The value of a poll has the form `[[:poll {key [[offset message] ...]}]]`.
         let pairs = || {
             poll.value
                 .as_seq()?
@@ -105,6 +111,7 @@ impl Query for LogQuery {
         let missing = &self.readers.get(&node)?.missing;
         let first @ (offset, message) = missing.first()?;
         let mut readers = self.readers.iter();
+        // Look for another node that did return the message.
         let holder = readers.find(|(_, reader)| !reader.missing.contains(first));
         let (kind, holder_clause) = holder_clause(holder.map(|(holder, _)| &names[*holder]));
         Some(Discrepancy {

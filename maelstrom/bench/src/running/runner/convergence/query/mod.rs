@@ -1,5 +1,5 @@
-//! The queries of the convergence check, which tests after a run whether the cluster has recovered. A query reads from
-//! each node, and measures how much of the acknowledged data is missing from the node's replies.
+//! The queries of the convergence check. This check follows a run, and tests whether the cluster has recovered. A
+//! *query* reads from each node, and measures how much acknowledged data is missing from the node's replies.
 
 mod agreement;
 mod log;
@@ -39,19 +39,21 @@ pub(super) trait Query {
     /// Returns the body of the next request to a node.
     fn request(&self, node: usize) -> Json;
 
-    /// Records a node's reply. Returns `false` if the reply is unusable because it is malformed or an error. A
-    /// `key-does-not-exist` error for a `lin-kv` key is usable, because it shows that the key is missing.
+    /// Records a node's reply, and returns whether the reply is usable. Malformed replies and errors are unusable. The
+    /// exception is a `key-does-not-exist` error in the `lin-kv` workload, because that error shows that the key is
+    /// missing.
     fn observe(&mut self, node: usize, reply: &Json) -> bool;
 
     /// Records a successful read from the run's history.
     fn observe_history(&mut self, _node: usize, _read: &Operation) {}
 
-    /// Returns a measure of how much is missing from a node's replies, or `None` if the node has not replied. Zero
-    /// means that nothing is missing. A new minimum counts as progress.
+    /// Returns a measure of how much data is missing from a node's replies, or `None` if the node has not replied. Zero
+    /// means that nothing is missing. Whenever the deficit falls to a new minimum, the cluster counts as making
+    /// progress.
     fn deficit(&self, node: usize) -> Option<u64>;
 
-    /// Describes the data that is missing on `node`. Returns `None` if the reply is wrong in a way that only the
-    /// workload's checker can explain.
+    /// Describes the data that is missing on `node`. `names` holds the names of all nodes. Returns `None` if the node's
+    /// reply is wrong in a way that only the workload's checker can explain.
     fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy>;
 }
 
@@ -87,8 +89,8 @@ fn txn_read_value(reply: &Json, key: i64) -> Option<&Json> {
     Some(&read[2])
 }
 
-/// Returns the warning kind for a missing value, and a phrase for the warning text. `holder` is a node that has the
-/// value, if there is one.
+/// Describes a value that some node lacks. `holder` is another node that has the value, or `None` if no node has it.
+/// Returns the kind of warning, and a phrase for the warning's text.
 fn holder_clause(holder: Option<&String>) -> (WarningKind, String) {
     match holder {
         Some(holder) => (WarningKind::Stuck, format!("{holder} had it")),

@@ -1,5 +1,5 @@
-//! A query that reads a counter on each node after a run, and compares the value with the sums that the additions
-//! allow.
+//! A query that reads the counter on each node after a run, and checks that the value is a possible sum of the run's
+//! `add` operations. Several sums are possible if some operations have an unknown outcome.
 
 use std::collections::BTreeMap;
 
@@ -42,12 +42,15 @@ impl Query for SumQuery {
     }
 
     fn observe_history(&mut self, node: usize, read: &Operation) {
-        // Keep an incorrect final read even if a later read is correct, because the checker counts every final read.
+        // Record a final read only if the node has not returned a wrong value so far. The checker counts every final
+        // read, so a correct read must not hide an earlier wrong one.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             self.observe(node, &json!({ "value": read.value.to_json() }));
         }
     }
 
+    /// Returns the distance from the node's value to the nearest acceptable value, or `None` if the node has not
+    /// replied.
     fn deficit(&self, node: usize) -> Option<u64> {
         let value = *self.values.get(&node)?;
         let distance = |(low, high): &(i128, i128)| value.abs_diff(value.clamp(*low, *high));

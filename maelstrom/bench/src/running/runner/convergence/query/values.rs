@@ -1,4 +1,5 @@
-//! A query that expects a single reply to contain all of a given set of acknowledged writes.
+//! The convergence check tests whether every node has caught up after a run. This module provides one of its queries:
+//! send a read to each node, and expect the reply to contain all of the given acknowledged writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,27 +17,30 @@ use crate::runner::WarningKind;
 pub(in super::super) struct AckedWrite {
     pub key: i64,
     pub value: i64,
+    /// The index of the node that acknowledged the write.
     pub writer: usize,
 }
 
 /// The kind of data that a query reads. Each kind has its own rule for when a write counts as visible.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum ReadKind {
-    /// A set, returned in the named field. A write is visible if the set contains its value.
+    /// A set. The string is the name of the reply field that contains the set. A write is visible if the set contains
+    /// the written value.
     Set(&'static str),
-    /// One `lin-kv` register. A write is visible if the key exists, whatever its value, because a later operation may
-    /// have replaced the value.
+    /// One `lin-kv` key. A write is visible if the key exists. The value is not compared, because a later operation may
+    /// have replaced it.
     Key,
-    /// Transactional lists. A write is visible if the key's list contains its value.
+    /// The lists of `txn-list-append`, one per key. A write is visible if the key's list contains the written value.
     Lists,
-    /// Committed Kafka offsets. A commit is visible if the listed offset is at least as high.
+    /// Committed Kafka offsets. A write is an offset commit. It is visible if the node returns that offset or a higher
+    /// one for the key.
     Offsets,
 }
 
 pub(in super::super) struct ValuesQuery {
     read_kind: ReadKind,
     acked_writes: Vec<AckedWrite>,
-    /// For each node, the indices of the writes that were missing from its last reply.
+    /// For each node, the writes that were missing from its last reply, as sorted positions in `acked_writes`.
     missing: BTreeMap<usize, Vec<usize>>,
 }
 
@@ -64,6 +68,8 @@ impl ValuesQuery {
         self.missing_positions(|write| !returned_values.contains(&write.value))
     }
 
+    /// Returns the positions of the writes that are missing from `reply`. Returns `None` if the reply is malformed or
+    /// is an unexpected error.
     fn missing_from(&self, reply: &Json) -> Option<Vec<usize>> {
         if reply["type"] == "error" {
             let code = ErrorCode::from(reply["code"].as_i64()?);
@@ -122,7 +128,9 @@ impl Query for ValuesQuery {
     }
 
     fn observe_history(&mut self, node: usize, read: &Operation) {
-        // Keep an incomplete final read even if a later read is complete, because the checker counts every final read.
+        // Only the workload's final reads are used here. If the node is already known to be missing a write, keep that
+        // result. The workload's checker requires every final read to be complete, so a later read cannot undo the
+        // failure.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             let values = read.value.as_seq().unwrap_or_default().iter();
             let returned_values = values.filter_map(|value| Some(value.as_number()? as i64));
@@ -131,12 +139,15 @@ impl Query for ValuesQuery {
         }
     }
 
+    /// Returns the number of writes that the node is missing, or `None` if the node has not replied.
     fn deficit(&self, node: usize) -> Option<u64> {
         self.missing.get(&node).map(|missing| missing.len() as u64)
     }
 
     fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy> {
         let missing = self.missing.get(&node)?;
+        // A *holder* of a write is a node whose reply contained it. Prefer to report a write that has no holder,
+        // because such a write is lost.
         let holder = |position: &usize| {
             let mut answers = self.missing.iter();
             let entry = answers.find(|(_, missing)| missing.binary_search(position).is_err());

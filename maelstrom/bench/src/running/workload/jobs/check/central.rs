@@ -1,14 +1,20 @@
-//! Central, non-preemptive schedulers. As on the real workers, a job keeps its slot until it finishes. In contrast, the
-//! scheduler in module `ideal` can preempt jobs.
+//! Simulates central, non-preemptive job schedulers, against which the checker compares the nodes.
 //!
-//! These schedulers know the size of each arriving job and the speed of each worker, have all slots of the cluster in
-//! one pool, and move jobs instantly. A job starts on the fastest free slot, unless it would finish sooner by waiting
-//! for a busy slot. No single queueing policy minimizes the p99 slowdown (latency divided by service time) at every
-//! load, so the checker simulates three policies and uses the best result:
+//! Each worker has *slots*, and each slot runs one job at a time. As in the cluster under test, a job keeps its slot
+//! until it finishes. In contrast, the scheduler in module `ideal` can preempt jobs. A job's size is given in *units*,
+//! and its *work* is its service time at full speed, in seconds.
+//!
+//! The central schedulers know the size of each arriving job and the speed of each worker. They treat all slots of the
+//! cluster as one pool, and have no network delay. A job starts on the fastest free slot, unless it would finish sooner
+//! by waiting for a busy slot.
+//!
+//! A job's *slowdown* is its latency divided by its service time. No single queueing policy minimizes the p99 slowdown
+//! at every load, so the checker simulates three policies and uses the best result:
 //!
 //! - first come, first served
 //! - shortest job first
-//! - aging: lowest `arrival + 32 * work` first, where jobs of more than ten units may use at most 40% of the slots
+//! - aging: the job with the lowest `arrival + 32 * work` starts first, and long jobs (more than ten units) may use at
+//!   most 40% of the slots
 //!
 //! The gap between the best result and the ideal scheduler shows the benefit of preemption.
 
@@ -57,7 +63,7 @@ struct RunningJob {
     is_long: bool,
 }
 
-/// Returns the p99 slowdown under the best policy. `jobs` must be in arrival order.
+/// Returns the p99 slowdown under the best policy, or `None` if no job ran. `jobs` must be in arrival order.
 pub(super) fn slowdown_p99(jobs: &[Job], pool: &Pool) -> Option<f64> {
     let policies = [
         Policy::FirstComeFirstServed,
@@ -81,7 +87,7 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
     loop {
         let end_times = running.iter().map(|running_job| Some(running_job.end));
         let arrival = jobs.get(next_job).map(|job| job.arrival);
-        // A speed change is an event only while jobs are waiting, because those jobs may be waiting for a slow worker
+        // Skip speed changes while no job is waiting. They matter only to a job that may be waiting for a slow worker
         // to recover.
         let change = pool.next_speed_change().filter(|_| !waiting.is_empty());
         let Some(now) = earliest(end_times.chain([arrival, change])) else {
@@ -113,8 +119,8 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
     }
 }
 
-/// Returns the free slot on which the job finishes first, and the finish time. Returns `None` if no slot is free or the
-/// job would finish sooner on a busy slot.
+/// Finds the slot on which the job would finish soonest. Returns that slot and the finish time, or `None` if that slot
+/// is busy.
 fn choose_slot(job: Job, now: f64, running: &[RunningJob], pool: &Pool) -> Option<(usize, f64)> {
     let mut free_at = vec![now; pool.slots.len()];
     for running_job in running {
@@ -126,8 +132,8 @@ fn choose_slot(job: Job, now: f64, running: &[RunningJob], pool: &Pool) -> Optio
     (free_at[slot] <= now).then_some((slot, end))
 }
 
-/// The waiting jobs, with separate lists for long and short jobs. Each list is sorted in reverse, so that its last job
-/// starts next.
+/// The waiting jobs, with separate lists for long and short jobs. Each entry is a sort key and a job. The lists are
+/// sorted by descending key, so that the last job of a list starts first.
 #[derive(Default)]
 struct WaitQueue {
     short: Vec<(f64, Job)>,
@@ -202,12 +208,13 @@ mod tests {
 
     #[test]
     fn job_waits_for_fast_slot_only_if_worthwhile() {
+        // From time 0, one of the two slots is five times slower than the other.
         let pool = Pool::at_full_speed(2).with_speed_change(0.0, 5.0);
         let jobs = [job(0.0, 20.0), job(0.0, 10.0)];
-        // On the slow slot the second job would take 50 s.
+        // On the slow slot, the second job would take 50 s, so it waits 20 s for the fast slot.
         let slowdowns = simulate(&jobs, pool.clone(), Policy::FirstComeFirstServed);
         assert_eq!(slowdowns, [1.0, 3.0]);
-        // This second job takes only 5 s on the slow slot, so it does not wait 20 s for the fast slot.
+        // A shorter second job takes only 5 s on the slow slot, so it does not wait.
         let jobs = [job(0.0, 20.0), job(0.0, 1.0)];
         let slowdowns = simulate(&jobs, pool, Policy::FirstComeFirstServed);
         assert_eq!(slowdowns, [1.0, 1.0]);

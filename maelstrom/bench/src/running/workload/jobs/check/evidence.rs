@@ -1,4 +1,5 @@
-//! Compares the jobs that clients sent with the workers' final reports, taking faults into account.
+//! Compares the jobs that clients sent with the workers' *final reports*, in which each worker lists the jobs that it
+//! executed. The comparison takes faults into account.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,6 +15,7 @@ use crate::workload::findings::{example_at, integer_field, string_field, unanswe
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Job<'a> {
     pub id: &'a str,
+    /// The job's size, in units of work.
     pub units: u64,
     pub invocation: &'a Operation,
     pub completion: Option<&'a Operation>,
@@ -58,8 +60,8 @@ impl<'a> JobLog<'a> {
                         invocation,
                         completion,
                     };
-                    // Keep a job's first attempt, because a retry only gets the cached result. If the first attempt was
-                    // refused, keep the retry instead.
+                    // Record only a job's first attempt, because a retry merely gets the cached result. If the first
+                    // attempt was refused, record the retry instead.
                     let first_attempt = log.jobs.entry(job.id).or_insert(job);
                     if first_attempt
                         .completion
@@ -80,7 +82,7 @@ impl<'a> JobLog<'a> {
         log
     }
 
-    /// Returns whether the worker named in the reply also lists the job in its final report.
+    /// Returns whether the worker named in the job's reply also lists the job in its final report.
     pub fn is_confirmed(&self, job: &Job<'_>) -> bool {
         let executors = self.execution_counts.get(job.id);
         executors.is_some_and(|executors| {
@@ -132,14 +134,14 @@ impl Faults {
         })
     }
 
-    /// Returns whether the node was killed after `from`, and therefore forgot which jobs it had executed.
+    /// Returns whether the node was killed after `from`. A killed node forgets which jobs it has executed.
     pub fn was_killed_since(&self, node: &str, from: Duration) -> bool {
         let mut kills = self.0.iter().filter(|fault| fault.name == "kill");
         kills.any(|kill| kill.hits(node) && kill.from >= from)
     }
 
-    /// Returns the time, node and new slowness factor of every speed change. The factor multiplies the node's service
-    /// times, so 1 is full speed.
+    /// Returns every change in a node's speed as `(time, node, new slowness factor)`. The node's service times are
+    /// multiplied by the factor, so 1 means full speed.
     pub fn speed_changes(&self) -> impl Iterator<Item = (Duration, &str, f64)> {
         self.0.iter().flat_map(|fault| {
             let slowdowns = slowed_nodes(fault).map(|(node, factor)| (fault.from, node, factor));
@@ -147,10 +149,12 @@ impl Faults {
         })
     }
 
-    /// Returns the node's slowness factor at the start of a job whose service time at full speed is `service_time`.
+    /// Returns the slowness factor that the node had when a job started. `service_time` is how long the job takes at
+    /// full speed.
     ///
-    /// The job's start time is unknown, so it is estimated as `completion_time` minus the service time at the slow
-    /// speed. The job counts as slowed down if that estimate falls within the fault and is not before `arrival`.
+    /// The job's start time is unknown. For each fault that slowed the node, this method estimates the start time as
+    /// `completion_time - service_time * factor`. The factor applies if that estimate falls within the fault and is not
+    /// before `arrival`.
     pub fn slowness_at_start(
         &self,
         node: &str,
@@ -210,7 +214,7 @@ pub(super) fn report_lost_jobs(findings: &mut Findings, log: &JobLog<'_>, faults
     CATALOG.report(findings, "wrong-worker", wrong_worker);
 }
 
-/// Reports jobs that ran more than once although no fault affected their workers.
+/// Reports jobs that ran more than once. A repetition is excused if a fault affected any worker that ran the job.
 pub(super) fn report_repeated_jobs(findings: &mut Findings, log: &JobLog<'_>, faults: &Faults) {
     let mut examples = Vec::new();
     for (id, executors) in &log.execution_counts {

@@ -1,17 +1,21 @@
-//! The ideal scheduler, which is the baseline that the nodes' scheduling policy is compared with.
+//! Simulates an ideal scheduler. The checker uses it as a baseline for the scheduling policy of the real nodes.
 //!
-//! This scheduler knows the size of each arriving job and the speed of each worker. It has all slots of the cluster in
-//! one pool, moves jobs instantly, and can preempt and resume them. It always runs the jobs with the least remaining
-//! work, and gives the fastest slot to the shortest job. This policy is called shortest remaining processing time
-//! (SRPT; Schrage 1968).
+//! Each worker has a number of *slots*, and each slot runs one job at a time. A slot's *slowness* multiplies the time
+//! that a job needs: 1 is full speed, and 2 is half speed. A job's *slowdown* is its latency divided by its service
+//! time.
 //!
-//! On a single server, SRPT minimizes the mean response time. Real nodes are more constrained: they cannot see future
-//! arrivals, cannot preempt a job, and must coordinate through messages. SRPT's slowdowns (latency divided by service
-//! time) are therefore a lower bound in practice, although not provably at every percentile.
+//! The ideal scheduler knows the size of each arriving job and the speed of each worker. It manages all slots of the
+//! cluster as one pool, and can preempt, move and resume jobs instantly. It always runs the jobs with the least
+//! remaining work, and gives the fastest slot to the shortest job. This policy is called shortest remaining processing
+//! time (SRPT; Schrage 1968).
+//!
+//! On a single server, SRPT minimizes the mean latency. Real nodes are unlikely to do better, because they cannot
+//! foresee arrivals, cannot preempt a job, and must coordinate through messages. In practice, the slowdowns under SRPT
+//! are therefore a lower bound, although this is not guaranteed at every percentile.
 
 use super::pool::{Job, Pool, earliest};
 
-/// Remaining work below this threshold is floating-point rounding error and counts as zero.
+/// The tolerance for rounding errors, in seconds. A job with no more remaining work than this counts as finished.
 const WORK_EPSILON: f64 = 1e-9;
 
 /// A job that has arrived but has not finished.
@@ -21,17 +25,18 @@ struct ActiveJob {
     remaining_work: f64,
 }
 
-/// Returns the sorted slowdowns of `jobs`, which must be in arrival order.
+/// Returns the slowdowns of the jobs in ascending order. `jobs` must be sorted by arrival time.
 pub(super) fn slowdowns(jobs: &[Job], pool: Pool) -> Vec<f64> {
     let mut slowdowns = simulate(jobs, pool);
     slowdowns.sort_by(f64::total_cmp);
     slowdowns
 }
 
-/// Runs the jobs and returns their slowdowns in completion order. As for the real nodes, the service time in a slowdown
-/// is based on the speed of the slot on which the job started.
+/// Runs the jobs and returns their slowdowns in completion order. A job's service time is the time that the job would
+/// take at the speed of its first slot. The slowdowns of the real nodes use the same definition.
 fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
-    // Sorted by remaining work. The running jobs come first.
+    // The active jobs are sorted by remaining work, and the slots from fastest to slowest. The job at index `i` runs on
+    // slot `i`, and the jobs beyond the last slot wait.
     let mut active_jobs: Vec<ActiveJob> = Vec::new();
     let mut initial_slowness: Vec<Option<f64>> = vec![None; jobs.len()];
     let mut slowdowns = Vec::with_capacity(jobs.len());
@@ -56,6 +61,7 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
         now = event_time;
         pool.advance_to(now);
         active_jobs.retain(|active_job| {
+            // Rounding errors grow with `now`, so the threshold grows too.
             let has_ended = active_job.remaining_work <= WORK_EPSILON.max(now * f64::EPSILON);
             if has_ended {
                 let Job { arrival, work, .. } = jobs[active_job.job_index];
@@ -65,7 +71,7 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
             }
             !has_ended
         });
-        // Slots of different speeds can reorder the running jobs.
+        // Sort again, because a job on a fast slot can overtake a job on a slow slot.
         active_jobs.sort_by(|a, b| a.remaining_work.total_cmp(&b.remaining_work));
         while let Some(job) = jobs.get(next_job).filter(|job| job.arrival <= now) {
             let insert_index =
@@ -87,6 +93,7 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
 mod tests {
     use super::*;
 
+    /// Builds jobs from `(arrival time, work)` pairs, in seconds.
     fn jobs<const N: usize>(jobs: [(f64, f64); N]) -> [Job; N] {
         jobs.map(|(arrival, work)| Job {
             arrival,
@@ -112,17 +119,19 @@ mod tests {
     fn waiting_jobs_run_in_order_of_remaining_work() {
         let jobs = jobs([(0.0, 10.0), (1.0, 30.0), (2.0, 20.0)]);
         let slowdowns = simulate(&jobs, Pool::at_full_speed(1));
+        // The first job ends at 10 s, the third at 30 s, and the second at 60 s. The slowdowns are in that order.
         assert_eq!(slowdowns, [1.0, 28.0 / 20.0, 59.0 / 30.0]);
     }
 
     #[test]
     fn longest_job_gets_the_slow_slot() {
+        // One of the two slots has a slowness of 5 from the start, and returns to full speed after 10 s.
         let pool = Pool::at_full_speed(2)
             .with_speed_change(0.0, 5.0)
             .with_speed_change(10.0, 1.0);
         let jobs = jobs([(0.0, 20.0), (0.0, 10.0)]);
-        // The long job starts on the slow slot, where its service time is 100 s. It finishes after only 28 s because
-        // the slot recovers, and its slowdown is rounded up to the minimum of 1.
+        // The long job starts on the slow slot, so its service time is 5 × 20 s = 100 s. The slot recovers at 10 s, and
+        // the job ends at 28 s. Its slowdown of 0.28 is raised to the minimum, which is 1.
         assert_eq!(simulate(&jobs, pool), [1.0, 1.0]);
     }
 }

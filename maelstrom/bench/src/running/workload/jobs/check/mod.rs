@@ -1,9 +1,13 @@
-//! The jobs checker. It checks that every job ran exactly once and took at least its service time.
+//! The checker for the jobs workload. It checks that every job ran exactly once, and that every job took at least its
+//! *service time*. The service time is how long a worker needs to run the job.
 //!
-//! At the end of a run, the workers report which jobs they executed. A killed worker forgets which jobs it ran, so
-//! those jobs do not count as lost. A job's exact start time is unknown, so the timing checks use only the interval in
-//! which the job must have been running. For example, if a 20 ms job completes 25 ms after its arrival, it must have
-//! been running between 5 ms and 20 ms.
+//! At the end of a run, the workers report which jobs they executed. A killed worker forgets its jobs and cannot report
+//! them, so the checker does not count those jobs as lost.
+//!
+//! The checker also verifies that no worker exceeded its capacity. A worker has a fixed number of *slots*, and each
+//! slot runs one job at a time. A job's exact start time is unknown, so this check uses only the interval in which the
+//! job must have been running. For example, suppose that a 20 ms job arrives at time 0 and completes at 25 ms. It
+//! started at 5 ms at the latest, and ended at 20 ms at the earliest, so that interval is [5 ms, 20 ms].
 
 mod central;
 mod evidence;
@@ -31,7 +35,7 @@ use crate::workload::findings::{
     AnomalyCatalog, Report, impl_analysis_from_report, optional_metric,
 };
 
-/// The width of the intervals over which the chart averages a worker's utilization.
+/// The chart shows the average utilization of each worker over intervals of this length.
 const CHART_BUCKET: Duration = Duration::from_millis(500);
 
 const CATALOG: AnomalyCatalog = AnomalyCatalog::for_workload("jobs");
@@ -40,8 +44,8 @@ const CATALOG: AnomalyCatalog = AnomalyCatalog::for_workload("jobs");
 #[derive(Clone, Debug)]
 pub struct JobsAnalysis {
     report: Report,
-    /// The sorted slowdowns (latency divided by service time) of all jobs. An unanswered job counts as completing at
-    /// the end of the run.
+    /// The sorted slowdowns (latency divided by service time) of all jobs. An unanswered job is treated as if it had
+    /// completed at the end of the run.
     slowdowns: Vec<f64>,
     /// The sorted slowdowns of the answered jobs.
     answered_slowdowns: Vec<f64>,
@@ -49,7 +53,8 @@ pub struct JobsAnalysis {
     unanswered_count: usize,
     /// The sorted slowdowns under the ideal scheduler, a simulated baseline that can preempt jobs.
     ideal_slowdowns: Vec<f64>,
-    /// The p99 slowdown under the best central non-preemptive scheduler, which is a second simulated baseline.
+    /// The p99 slowdown under the best *central* scheduler. Central schedulers are simulated baselines too. They
+    /// control all slots of the cluster, but cannot preempt jobs.
     central_p99: Option<f64>,
     /// The slot utilization of each worker.
     utilization: BTreeMap<String, f64>,
@@ -138,9 +143,11 @@ fn capacities(settings: &Settings) -> BTreeMap<String, Capacity> {
         .collect()
 }
 
-/// Returns a job's slowdown, which is its latency divided by its service time. The service time is based on the speed
-/// of the worker when the job started. An unanswered job is treated as waiting until the end of the run, and its
-/// service time is taken at full speed. Returns `None` if the reply names an unknown worker or the job has no work.
+/// Returns a job's slowdown, which is its latency divided by its service time. Returns `None` if the reply names an
+/// unknown worker, or if the service time is zero.
+///
+/// The service time depends on how fast the worker was when the job started. For an unanswered job, the latency extends
+/// to the end of the run, and the service time assumes a worker at full speed.
 fn slowdown(
     job: &Job<'_>,
     run_end: Duration,
@@ -160,7 +167,8 @@ fn slowdown(
     (!service_time.is_zero()).then(|| (latency.as_secs_f64() / service_time.as_secs_f64()).max(1.0))
 }
 
-/// Returns each worker's utilization: the work of its answered jobs as a fraction of its capacity during the run.
+/// Returns each worker's utilization: the total service time of its answered jobs, divided by the available time (the
+/// number of slots times the duration of the run).
 fn utilization(
     executions: &[Execution<'_>],
     capacities: &BTreeMap<String, Capacity>,
@@ -225,6 +233,7 @@ fn charts(executions: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
     ]
 }
 
+// The anomaly `no-final-answer` proves nothing if the run was interrupted.
 impl_analysis_from_report!(JobsAnalysis, requires_complete_run: "no-final-answer");
 
 impl JobsAnalysis {
@@ -235,8 +244,8 @@ impl JobsAnalysis {
 
     /// Returns the `q`-quantile of the slowdowns of the answered jobs.
     ///
-    /// No scheduling policy can answer a job while the node that received it is down. This metric excludes such jobs.
-    /// It also excludes jobs that the policy itself lost, so it is meaningful only together with
+    /// If the node that received a job goes down, no scheduling policy can answer that job. This metric excludes such
+    /// jobs. But it also excludes the jobs that the policy itself lost, so read it together with
     /// [`unanswered`](JobsAnalysis::unanswered).
     pub fn answered_slowdown(&self, q: f64) -> Option<f64> {
         quantile(&self.answered_slowdowns, q)
@@ -252,12 +261,12 @@ impl JobsAnalysis {
         self.central_p99
     }
 
-    /// Returns the p99 slowdown relative to the ideal scheduler.
+    /// Returns the run's p99 slowdown divided by the p99 slowdown under the ideal scheduler.
     pub fn ratio_to_ideal(&self) -> Option<f64> {
         Some(self.slowdown(0.99)? / self.ideal_slowdown(0.99)?)
     }
 
-    /// Returns the p99 slowdown relative to the best central non-preemptive scheduler.
+    /// Returns the run's p99 slowdown divided by the p99 slowdown under the best central non-preemptive scheduler.
     pub fn ratio_to_central(&self) -> Option<f64> {
         Some(self.slowdown(0.99)? / self.central_slowdown()?)
     }

@@ -1,7 +1,10 @@
-//! The input of the simulated schedulers (modules `ideal` and `central`) that the nodes are compared with. It consists
-//! of the arriving jobs and a pool of the whole cluster's slots, whose speeds change over time.
+//! The input for the two reference schedulers, in modules `ideal` and `central`. The checker simulates these
+//! schedulers, and compares the nodes' performance with theirs.
 //!
-//! All times are in seconds since the start of the run. Work is measured as service time at full speed.
+//! The input consists of the arriving jobs and a pool of slots. A *worker* is a node, and each of its *slots* runs one
+//! job at a time. The pool contains the slots of all workers. Faults can change a worker's speed during the run.
+//!
+//! All times are in seconds since the start of the run.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +15,9 @@ use super::evidence::{Faults, JobLog};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Job {
     pub arrival: f64,
+    /// The number of seconds that the job takes at full speed.
     pub work: f64,
+    /// The job's size in the workload's units of work. `work` is proportional to it.
     pub units: u64,
 }
 
@@ -20,7 +25,7 @@ pub(super) struct Job {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Slot {
     worker: usize,
-    /// The service time on this slot, as a multiple of the service time at full speed.
+    /// The factor by which this slot is slower than full speed. For example, a job takes twice as long at 2.0.
     pub slowness: f64,
 }
 
@@ -32,11 +37,13 @@ struct SpeedChange {
     slowness: f64,
 }
 
-/// The slots and their speed changes. The simulated schedulers ignore all other faults.
+/// The slots of all workers, and the upcoming changes in their speed. The reference schedulers ignore all faults except
+/// speed changes.
 #[derive(Clone, Debug)]
 pub(super) struct Pool {
     pub slots: Vec<Slot>,
-    /// The pending changes in reverse chronological order, so that the next change is last.
+    /// The changes that have not been applied yet. They are in reverse chronological order, so that the next change can
+    /// be popped off the end.
     changes: Vec<SpeedChange>,
 }
 
@@ -105,9 +112,9 @@ impl Pool {
     }
 }
 
-/// Returns the jobs in arrival order. A job's work does not depend on its worker, because a unit takes the same time on
-/// all workers.
+/// Returns the jobs in arrival order.
 pub(super) fn arrivals(log: &JobLog<'_>, capacities: &BTreeMap<String, Capacity>) -> Vec<Job> {
+    // Any worker's capacity will do, because a unit of work takes the same time on all workers at full speed.
     let capacity = capacities.values().next();
     let jobs = log.jobs.values().filter_map(|job| {
         Some(Job {
@@ -125,7 +132,7 @@ pub(super) fn arrivals(log: &JobLog<'_>, capacities: &BTreeMap<String, Capacity>
     jobs
 }
 
-/// Returns the time of the earliest event, if any.
+/// Returns the earliest of the given event times, ignoring any that are `None`.
 pub(super) fn earliest(events: impl IntoIterator<Item = Option<f64>>) -> Option<f64> {
     events.into_iter().flatten().min_by(f64::total_cmp)
 }

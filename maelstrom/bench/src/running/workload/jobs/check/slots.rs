@@ -1,4 +1,7 @@
 //! Checks that no worker ran jobs faster than its capacity allows.
+//!
+//! A *worker* is a node that runs jobs. It has a fixed number of *slots*, and each slot runs one job at a time. A job's
+//! *service time* is how long the worker needs to run that job.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,17 +11,18 @@ use super::CATALOG;
 use super::evidence::Job;
 use crate::check::findings::{Example, Findings, cite_without_process};
 
-/// The tolerance for timestamps that are taken slightly before or after their event.
+/// The allowed error of a timestamp, which may be taken slightly before or after the event that it records.
 const TOLERANCE: Duration = Duration::from_millis(2);
 
-/// The lengths of the windows over which a worker's work is summed.
+/// The lengths of the time windows that `find_excess_work` examines.
 const WINDOWS: [Duration; 3] = [
     Duration::from_millis(500),
     Duration::from_secs(2),
     Duration::from_secs(8),
 ];
 
-/// Reports jobs that took less than their service time, and workers that ran more concurrent jobs than they have slots.
+/// Reports jobs that finished in less than their service time. Also reports workers that would have needed more slots
+/// than they have.
 pub(super) fn report_capacity_violations(findings: &mut Findings, executions: &[Execution<'_>]) {
     let mut by_worker: BTreeMap<&str, Vec<&Execution<'_>>> = BTreeMap::new();
     let mut examples = Vec::new();
@@ -46,8 +50,8 @@ pub(super) fn report_capacity_violations(findings: &mut Findings, executions: &[
     CATALOG.report(findings, "too-fast", examples);
 }
 
-/// One execution of a job. The worker ran the job for `service_time`, at an unknown point between the job's arrival and
-/// its reply.
+/// One execution of a job. The job ran for `service_time`, sometime between its `arrival` and its `end` (the time of
+/// the reply). The exact start time is unknown.
 pub(super) struct Execution<'a> {
     job: &'a Job<'a>,
     pub worker: &'a str,
@@ -59,7 +63,7 @@ pub(super) struct Execution<'a> {
 }
 
 impl<'a> Execution<'a> {
-    /// Returns the job's execution, or `None` if the job has no reply or the worker in the reply is unknown.
+    /// Returns the job's execution. Returns `None` if the job has no reply, or if the reply names an unknown worker.
     pub fn from_job(
         job: &'a Job<'a>,
         capacities: &BTreeMap<String, Capacity>,
@@ -76,7 +80,8 @@ impl<'a> Execution<'a> {
         })
     }
 
-    /// Returns the interval in which the job must have been running: from its latest start to its earliest end.
+    /// Returns the interval during which the job was certainly running, from its latest possible start to its earliest
+    /// possible end. Returns `None` if that interval is empty.
     fn certain_interval(&self) -> Option<(Duration, Duration)> {
         let latest_start = self.end.saturating_sub(self.service_time) + TOLERANCE;
         let earliest_end = (self.arrival + self.service_time).saturating_sub(TOLERANCE);
@@ -84,7 +89,7 @@ impl<'a> Execution<'a> {
     }
 }
 
-/// Finds a moment at which more jobs must have been running than the worker has slots.
+/// Finds a moment at which the number of jobs that were certainly running exceeds the worker's number of slots.
 fn find_excess_concurrency(
     worker: &str,
     executions: &[&Execution<'_>],
@@ -119,7 +124,8 @@ fn find_excess_concurrency(
     None
 }
 
-/// Finds a window in which the worker did more work than its slots allow.
+/// Finds a time window in which the worker did more work than its slots allow. The *work* in a window is the total
+/// service time of the jobs that both arrived and ended within that window.
 fn find_excess_work(worker: &str, executions: &[&Execution<'_>], slots: u64) -> Option<Example> {
     for window in WINDOWS {
         let step = window / 2;

@@ -1,12 +1,17 @@
-//! Tests each anomaly with a minimal history, and with a similar history that is valid.
+//! Tests the checker of the jobs workload. Most tests use two similar histories: one that has an anomaly, and one that
+//! is valid.
+//!
+//! A client sends a job to any node. The node that executes the job is its *worker*. A worker runs one job at a time in
+//! each of its *slots*. A job's *service time* is how long the job takes to execute, and its *slowdown* is its latency
+//! divided by its service time. `slowdown(0.5)` returns the median slowdown.
 
 use super::*;
 use crate::check::{Analysis, Verdict};
 use crate::workload::Jobs;
 use eddy_judge::notation::history;
 
-/// Checks a history of three nodes with one slot each, in which a unit takes 5 ms. Entries are 10 ms apart unless they
-/// have a `:time`, in nanoseconds.
+/// Runs the checker on a history. The cluster has three nodes with one slot each, and one unit of work takes 5 ms. An
+/// entry may specify its `:time` in nanoseconds. By default, entries are 10 ms apart.
 fn analyze(text: &str) -> JobsAnalysis {
     let mut settings = Settings::new(&Jobs, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     settings.options.set("capacities", "1");
@@ -26,7 +31,8 @@ fn assert_valid(text: &str) {
     assert_eq!(analysis.verdict(), Verdict::Valid, "{analysis:#?}");
 }
 
-/// Returns the history entries for a job that arrives at `arrival_ms` and completes at `end_ms`.
+/// Returns the history entries for one job. The job arrives at `arrival_ms`, and the client receives the reply at
+/// `end_ms`. The reply says that `worker` ran the job.
 fn job(process: u32, id: &str, units: u32, worker: &str, arrival_ms: u32, end_ms: u32) -> String {
     let fields = format!(":job \"{id}\" :units {units} :node \"n0\"");
     format!(
@@ -35,7 +41,8 @@ fn job(process: u32, id: &str, units: u32, worker: &str, arrival_ms: u32, end_ms
     )
 }
 
-/// Returns the history entries for a node's final report, which lists the jobs that the node executed.
+/// Returns the history entries for a node's *final report*, which lists the jobs that the node executed. Each element
+/// of `jobs` is a job ID and an execution count, such as `["j1" 1]`.
 fn final_report(node: &str, jobs: &str) -> String {
     let process = &node[1..];
     format!(
@@ -71,6 +78,7 @@ fn acknowledged_job_must_have_been_executed() {
 #[test]
 fn verdict_is_unknown_without_confirmed_jobs() {
     let entries = job(0, "j1", 2, "n1", 0, 12);
+    // No worker confirms the job in a final report, so the checker has nothing to verify.
     let analysis = analyze(&entries);
     assert_eq!(analysis.verdict(), Verdict::Unknown);
     let text = analysis.explanation().unwrap();
@@ -110,7 +118,8 @@ fn worker_with_one_slot_runs_one_job_at_a_time() {
 
 #[test]
 fn work_above_window_capacity_is_an_anomaly() {
-    // Ten 100 ms jobs complete within 500 ms, but no particular pair provably overlaps.
+    // One slot needs 1,000 ms to run ten jobs of 100 ms each. The checker cannot prove that any particular two jobs
+    // overlapped. Instead, it finds that the total work does not fit in a window of 500 ms.
     let jobs = |end| -> String {
         (0..10)
             .map(|i| job(i, &format!("j{i}"), 20, "n1", 1, end))
@@ -137,6 +146,7 @@ fn repeated_execution_is_allowed_only_under_faults() {
              nemesis info pause {{\"{node}\" :paused}} :time 1000000\n"
         )
     };
+    // A fault excuses the repetition only if it affects n1 or n2, the workers that ran the job.
     assert_valid(&(pause("n2") + &entries + &final_reports));
     let partition = "nemesis info start-partition :one-way :time 1000000\n\
                nemesis info start-partition [:isolated {\"n0\" #{\"n2\"}}] :time 1000000\n";
@@ -145,7 +155,7 @@ fn repeated_execution_is_allowed_only_under_faults() {
         anomalies(&(pause("n0") + &entries + &final_reports)),
         ["repeated"]
     );
-    // One of two overlapping partitions ends. The remaining partition may be the one that affects the worker.
+    // Two partitions overlap, and only one of them heals. The remaining partition may still affect the worker.
     let heal = "nemesis info stop-partition nil :time 2000000\n\
                   nemesis info stop-partition :network-healed :time 2000000\n";
     let entries = job(0, "j1", 2, "n1", 10, 22);
@@ -155,7 +165,7 @@ fn repeated_execution_is_allowed_only_under_faults() {
         anomalies(&(both_healed + &entries + &final_reports)),
         ["repeated"]
     );
-    // A delayed message may arrive after the fault has ended.
+    // A delayed message may arrive up to 2 s after the fault has ended, so the fault excuses a repetition until then.
     let delays = "nemesis info start-delays 0.1 :time 0\n\
                   nemesis info start-delays :done :time 0\n\
                   nemesis info stop-delays nil :time 5000000\n\
@@ -191,6 +201,7 @@ fn missing_final_report_is_an_anomaly() {
 
 #[test]
 fn slowdown_accounts_for_worker_speed() {
+    // At full speed, four units take 20 ms. Under `slow_fault`, they take 100 ms.
     let entries = job(0, "j1", 4, "n1", 0, 40) + &final_report("n1", "[\"j1\" 1]");
     assert_eq!(analyze(&entries).slowdown(0.5), Some(2.0));
     let slow_fault = "nemesis info slow :one :time 0\nnemesis info slow {\"n1\" 5} :time 0\n";
@@ -207,12 +218,12 @@ fn slowdown_uses_worker_speed_at_job_start() {
     let recovery = "nemesis info recover-speed :all :time 150000000\n\
                     nemesis info recover-speed {\"n1\" 1} :time 150000000\n";
     let final_reports = final_report("n1", "[\"j1\" 1]");
-    // The worker is five times slower until 150 ms. The job starts at 100 ms, so its service time is 100 ms instead of
-    // 20 ms.
+    // Until 150 ms, the worker needs 100 ms for this job instead of 20 ms. The job completes at 200 ms, so the checker
+    // infers that it started at 100 ms, while the worker was slow. The slowdown is 200 / 100.
     let entries =
         slow_fault.to_owned() + &job(0, "j1", 4, "n1", 0, 200) + recovery + &final_reports;
     assert_eq!(analyze(&entries).slowdown(0.5), Some(2.0));
-    // This job ends too late to have started before the recovery.
+    // This job completes at 260 ms, so it must have started after the worker recovered. The slowdown is 260 / 20.
     let entries =
         slow_fault.to_owned() + &job(0, "j1", 4, "n1", 0, 260) + recovery + &final_reports;
     assert_eq!(analyze(&entries).slowdown(0.5), Some(13.0));
@@ -225,6 +236,7 @@ fn unanswered_job_counts_as_waiting_until_run_ends() {
     let other_job = job(1, "j2", 2, "n1", 400, 410) + &final_report("n1", "[\"j2\" 1]");
     let analysis = analyze(&(unanswered_job.to_owned() + &other_job));
     assert_eq!(analysis.unanswered(), 1);
+    // The run ends at 410 ms and each job's service time is 10 ms, so j1 has a slowdown of 41.
     assert_eq!(analysis.slowdowns, [1.0, 41.0]);
 }
 
@@ -246,6 +258,7 @@ fn refused_job_may_run_on_retry() {
 fn zero_size_job_has_no_slowdown() {
     let jobs = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j2", 0, "n1", 20, 21);
     let analysis = analyze(&(jobs + &final_report("n1", "[\"j1\" 1] [\"j2\" 1]")));
+    // The slowdown of j1 is 12 / 10 = 1.2. The slowdown of j2 would be infinite, so it must be omitted.
     let results = analysis.to_edn().to_string();
     assert!(
         results.contains("1.2") && !results.contains("Inf"),

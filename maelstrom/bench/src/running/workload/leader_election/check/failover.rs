@@ -8,18 +8,21 @@ use crate::history::History;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// Returns the failover times, sorted. A failover starts with a fault that affects the leader. It ends at the first
-/// *claim* (a reply in which a node reports itself as the leader) with a different leader or term than before the
-/// fault.
+/// Returns the failover times, sorted.
 ///
-/// If several faults precede the same claim, only the first fault counts. There is no failover if the leader survives
-/// the fault, that is, if it claims the same term again after the fault has ended and before any different claim.
+/// A *claim* is a reply in which a node reports itself as the leader. A *failover* starts with a fault that affects the
+/// leader. It ends with the first claim that has a new leader or a new term. If several faults precede that claim, only
+/// the first fault counts.
+///
+/// A fault causes no failover if the leader survives it. The leader has survived if it repeats its old claim after the
+/// fault has ended, but before any claim with a new leader or term.
 pub(super) fn failover_times(
     history: &History,
     replies: &[Reply<'_>],
     settings: &Settings,
 ) -> Vec<Duration> {
-    // Ignore claims in the final phase, because the recovery pause before that phase would inflate the failover time.
+    // Ignore claims in the run's final phase. That phase starts only after a pause in which the cluster can recover,
+    // and the pause would inflate the failover time.
     let claims = replies.iter().filter(|reply| reply.is_claim());
     let mut claims: Vec<&Reply<'_>> = claims
         .filter(|claim| !claim.invocation.is_final())

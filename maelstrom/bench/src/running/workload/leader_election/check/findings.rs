@@ -1,5 +1,7 @@
-//! Finds and describes the anomalies of leader election. A *claim* is a reply in which a node reports itself as the
-//! leader, and a *tenure* is one node's leadership in one term.
+//! Finds and describes the anomalies of leader election.
+//!
+//! Clients *query* the nodes, and each reply names a leader and a term. A *claim* is a reply in which a node names
+//! itself as the leader. A *tenure* is one node's leadership in one term.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +34,7 @@ pub(super) fn report_two_leaders_in_one_term(findings: &mut Findings, replies: &
     CATALOG.report(findings, "two-leaders-in-a-term", examples.collect());
 }
 
-/// Reports every pair of nodes that must have been the leader at the same time.
+/// Reports every pair of nodes whose tenures must have overlapped in time.
 pub(super) fn report_split_brain(findings: &mut Findings, tenures: &[Tenure], history: &History) {
     let mut examples = Vec::new();
     for (i, a) in tenures.iter().enumerate() {
@@ -85,8 +87,8 @@ pub(super) fn report_decreasing_terms(findings: &mut Findings, replies: &[Reply<
         by_completion.sort_by_key(|reply| reply.completion.index);
         let mut by_completion = by_completion.into_iter().peekable();
         let mut highest_term_reply: Option<&Reply<'_>> = None;
-        // This loop visits the replies in invocation order. `highest_term_reply` is the reply with the highest term
-        // among all replies that completed before the current query was invoked.
+        // This loop visits the replies in the order in which their queries were invoked. Of the replies that arrived
+        // before the current query was invoked, `highest_term_reply` has the highest term.
         for reply in by_invocation {
             while let Some(earlier) = by_completion
                 .next_if(|candidate| candidate.completion.index < reply.invocation.index)
@@ -111,7 +113,7 @@ pub(super) fn report_decreasing_terms(findings: &mut Findings, replies: &[Reply<
     CATALOG.report(findings, "term-went-back", examples);
 }
 
-/// Checks the final queries: all nodes, including the leader itself, must report the same leader.
+/// Checks the queries at the end of the run. All nodes, including the leader itself, must name the same leader.
 pub(super) fn report_final_disagreement(
     findings: &mut Findings,
     history: &History,

@@ -1,9 +1,11 @@
 //! The leader-election checker.
 //!
 //! The checker sees only the nodes' replies, and reports only what those replies prove. A *claim* is a reply in which a
-//! node reports itself as the leader, and a *tenure* is one node's leadership in one term. A tenure must have lasted
-//! from the completion of its first claim to the invocation of its last claim. If these intervals overlap for two
-//! different nodes, the run has split brain.
+//! node reports itself as the leader, and a *tenure* is one node's leadership in one term.
+//!
+//! A tenure's claims prove that the node was the leader during a certain interval. The interval starts when the first
+//! claim reaches its client. It ends when a client sends the query that produces the last claim. If the intervals of
+//! two different nodes overlap, the run has split brain.
 
 mod failover;
 mod findings;
@@ -109,6 +111,7 @@ fn parse_reply<'a>(
     })
 }
 
+// An interrupted run can show the anomaly `no-agreement` even if the nodes are correct.
 impl_analysis_from_report!(LeaderElectionAnalysis, requires_complete_run: "no-agreement");
 
 impl LeaderElectionAnalysis {
@@ -117,18 +120,19 @@ impl LeaderElectionAnalysis {
         &self.tenures
     }
 
-    /// Returns the total time during which two nodes must both have been the leader.
+    /// Returns the total time during which two nodes were provably leaders at once.
     pub fn split_brain(&self) -> Duration {
         self.split_brain_time
     }
 
-    /// Returns the total time without a proven leader, between the first and the last query of the main phase.
+    /// Returns the total time without a proven leader. Only the time between the first and the last query of the run's
+    /// main phase counts.
     pub fn leaderless(&self) -> Duration {
         self.leaderless_time
     }
 
-    /// Returns the sorted failover times. A failover starts when a leader is killed, paused or cut off from a majority,
-    /// and ends with the first claim of another tenure.
+    /// Returns the duration of each failover, in ascending order. A failover starts when a leader is killed, paused or
+    /// cut off from a majority. It ends with the first claim of another tenure.
     pub fn failovers(&self) -> &[Duration] {
         &self.failovers
     }

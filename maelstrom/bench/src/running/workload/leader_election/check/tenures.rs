@@ -1,5 +1,8 @@
-//! Derives the interval during which each tenure must have lasted, and finds overlapping tenures. The evidence consists
-//! of *claims*: replies in which a node reports itself as the leader.
+//! Finds the times at which two nodes were the leader at once, and the times without a known leader.
+//!
+//! Clients send *queries* that ask a node who the leader is. A *claim* is a query whose reply names the replying node
+//! itself. A *tenure* is one node's leadership in one term. A node's claims prove that its tenure covered a certain
+//! interval.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,9 +18,10 @@ pub struct Tenure {
     pub leader: String,
     /// The term.
     pub term: Value,
-    /// The completion time of the first claim, since the start of the run. The tenure must have begun by then.
+    /// The time at which the first claim completed, measured from the start of the run. The tenure must have begun by
+    /// then.
     pub from: Duration,
-    /// The invocation time of the last claim. The tenure cannot have ended before then. If there is only one claim,
+    /// The time at which the last claim was invoked. The tenure lasted at least until then. If there is only one claim,
     /// `to` is before `from`, and the interval is empty.
     pub to: Duration,
     /// The history index of the first claim's completion.
@@ -26,7 +30,7 @@ pub struct Tenure {
     pub last_claim: usize,
 }
 
-/// Returns the claimed tenures, in the order of their first claims.
+/// Returns the tenures for which there are claims, in the order of their first claims.
 pub(super) fn from_replies(replies: &[Reply<'_>]) -> Vec<Tenure> {
     let mut tenures: BTreeMap<(&str, &Value), Tenure> = BTreeMap::new();
     for claim in replies.iter().filter(|reply| reply.is_claim()) {
@@ -53,13 +57,14 @@ pub(super) fn from_replies(replies: &[Reply<'_>]) -> Vec<Tenure> {
     tenures
 }
 
-/// Returns the interval in which two different nodes must both have been the leader, if there is one.
+/// Returns the interval that both tenures are proven to cover. Returns `None` if there is no such interval, or if both
+/// tenures belong to the same node.
 pub(super) fn overlap(a: &Tenure, b: &Tenure) -> Option<(Duration, Duration)> {
     let (from, to) = (a.from.max(b.from), a.to.min(b.to));
     (a.leader != b.leader && from < to).then_some((from, to))
 }
 
-/// Returns the total time during which at least two nodes must have been the leader.
+/// Returns the total time during which at least two nodes are proven to have been leaders.
 pub(super) fn time_with_two_leaders(tenures: &[Tenure]) -> Duration {
     let mut overlaps = Vec::new();
     for (i, a) in tenures.iter().enumerate() {
@@ -68,7 +73,8 @@ pub(super) fn time_with_two_leaders(tenures: &[Tenure]) -> Duration {
     union_length(overlaps)
 }
 
-/// Returns the total time without a proven leader, between the first and the last query of the main phase.
+/// Returns the total time that no tenure is proven to cover. Only the time between the first and the last query counts.
+/// The final queries, which follow the main part of the run, are ignored.
 pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Duration {
     let queries = history
         .clients()

@@ -1,11 +1,19 @@
-//! Tests each anomaly with a minimal history, and with a similar history that is valid.
+//! Tests the leader-election checker. Each anomaly has a minimal history that shows it, and a similar history that is
+//! valid.
+//!
+//! A *query* asks a node for the current leader and term. A *claim* is a reply in which a node names itself as the
+//! leader. A *tenure* is one node's leadership in one term. The checker counts a tenure from the completion of its
+//! first claim to the invocation of its last claim. A *failover* lasts from a fault that affects the leader until the
+//! first claim of a new tenure.
+//!
+//! The entries of each history are numbered from 0, and are 10 ms apart.
 
 use super::*;
 use crate::check::{Analysis, Verdict};
 use crate::workload::LeaderElection;
 use eddy_judge::notation::history;
 
-/// Checks a history of three nodes, in which thread i queries node i.
+/// Checks a history from a cluster of three nodes.
 fn check(text: &str) -> LeaderElectionAnalysis {
     check_with(text, false)
 }
@@ -17,11 +25,13 @@ fn check_with(text: &str, allow_split_brain: bool) -> LeaderElectionAnalysis {
     super::check(&history(text), &settings)
 }
 
-/// Returns a sequential history with one query per `NODE LEADER TERM` line.
+/// Returns the text of a history in which the given queries run one after another. Each query is written as
+/// `NODE LEADER TERM`. For example, `n2 n0 1` means that n2 names n0 as the leader of term 1.
 fn queries(lines: &[&str]) -> String {
     lines.iter().map(|line| query_entries(line, "")).collect()
 }
 
+/// Returns the invocation and the completion of one query. Process 0 queries n0, process 1 queries n1, and so on.
 fn query_entries(line: &str, extra: &str) -> String {
     let [node, leader, term] = line.split(' ').collect::<Vec<_>>()[..] else {
         panic!("an exchange is NODE LEADER TERM, not {line}");
@@ -33,7 +43,7 @@ fn query_entries(line: &str, extra: &str) -> String {
     )
 }
 
-/// Like `queries`, but marks the queries as part of the final phase.
+/// Like `queries`, but marks the queries as final. Final queries run at the end of a test, after all faults are healed.
 fn final_queries(lines: &[&str]) -> String {
     lines
         .iter()
@@ -54,6 +64,7 @@ fn only_overlapping_tenures_are_split_brain() {
     // n0 leads from history entry 1 to entry 4, and n1 from entry 3 to entry 6. The overlap, from entry 3 to entry 4,
     // is 10 ms.
     assert_eq!(analysis.split_brain(), Duration::from_millis(10));
+    // The finding cites the completions of n0's two queries, and then those of n1's two queries.
     assert_eq!(analysis.findings()[0].operations, [1, 5, 3, 7]);
 
     let consecutive = queries(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
@@ -64,8 +75,7 @@ fn only_overlapping_tenures_are_split_brain() {
 
 #[test]
 fn possible_but_unproven_overlap_is_not_split_brain() {
-    // n0's second query was invoked before n1's first query completed, so n0 may have answered before n1 became the
-    // leader.
+    // n0's second query overlaps n1's query. n0 may therefore have answered before n1 became the leader.
     let text = "0 invoke leader \"n0\"\n\
                 0 ok leader {:node \"n0\" :leader \"n0\" :term 1}\n\
                 0 invoke leader \"n0\"\n\
@@ -102,11 +112,12 @@ fn node_term_must_not_decrease() {
 
 #[test]
 fn concurrent_replies_may_report_terms_in_any_order() {
-    // Processes 0 and 3 both ask n0.
+    // Processes 0 and 3 query n0 concurrently.
     let text = "0 invoke leader \"n0\"\n\
                 3 invoke leader \"n0\"\n\
                 0 ok leader {:node \"n0\" :leader \"n1\" :term 2}\n\
                 3 ok leader {:node \"n0\" :leader \"n2\" :term 1}\n";
+    // Add a claim, because the verdict would be unknown without one.
     let claim = queries(&["n1 n1 2"]);
     assert_eq!(check(&(text.to_owned() + &claim)).verdict(), Verdict::Valid);
 }
@@ -117,7 +128,7 @@ fn final_replies_must_agree() {
     assert_eq!(check(&agreeing_replies).verdict(), Verdict::Valid);
     let disagreeing_replies = final_queries(&["n0 n1 1", "n1 n1 1", "n2 n2 2"]);
     assert_eq!(anomalies(&check(&disagreeing_replies)), ["no-agreement"]);
-    // The other nodes name n1, but n1 never claims to be the leader.
+    // n0 and n2 name n1 as the leader, but the query to n1 fails.
     let unavailable_leader = final_queries(&["n0 n1 1", "n2 n1 1"])
         + "1 invoke leader \"n1\" :final? true\n\
            1 fail leader \"n1\" :final? true :error [:temporarily-unavailable \"none\"]\n";
@@ -174,8 +185,9 @@ fn verdict_is_unknown_without_a_leader() {
 fn failover_lasts_from_leader_kill_to_new_leader() {
     let kill = "nemesis info kill {\"n0\" :killed}\n";
     let text = queries(&["n0 n0 1"]) + kill + &queries(&["n2 n0 1", "n1 n1 2"]);
+    // The kill is at 20 ms, and n1's claim completes at 60 ms.
     assert_eq!(check(&text).failovers(), [Duration::from_millis(40)]);
-    // Killing a follower is not a failover.
+    // Killing a follower does not start a failover.
     let kill_follower = "nemesis info kill {\"n2\" :killed}\n";
     let text = queries(&["n0 n0 1"]) + kill_follower + &queries(&["n1 n0 1", "n1 n1 2"]);
     assert_eq!(check(&text).failovers(), []);
@@ -207,6 +219,7 @@ fn failover_starts_at_the_earliest_fault() {
     let pause = "nemesis info pause {\"n0\" :paused}\n";
     let kill = "nemesis info kill {\"n0\" :killed}\n";
     let text = queries(&["n0 n0 1"]) + pause + kill + &queries(&["n1 n1 2"]);
+    // The pause is at 20 ms, and n1's claim completes at 50 ms.
     assert_eq!(check(&text).failovers(), [Duration::from_millis(30)]);
 }
 
@@ -215,12 +228,14 @@ fn isolating_the_leader_starts_a_failover() {
     let partition =
         "nemesis info start-partition [:isolated {\"n0\" #{\"n1\" \"n2\"} \"n1\" #{\"n0\"}}]\n";
     let text = queries(&["n0 n0 1"]) + partition + &queries(&["n1 n1 2"]);
+    // The partition starts at 20 ms, and n1's claim completes at 40 ms.
     assert_eq!(check(&text).failovers(), [Duration::from_millis(20)]);
 }
 
 #[test]
 fn gap_between_tenures_counts_as_leaderless() {
-    // Queries start at 0, 20, 40 and 60 ms. n0 leads from 10 to 20 ms, and n1 from 50 to 60 ms.
+    // The queries start at 0, 20, 40 and 60 ms. n0 leads from 10 to 20 ms, and n1 from 50 to 60 ms. That leaves 10 ms
+    // without a leader before n0's tenure, and 30 ms between the two tenures.
     let text = queries(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
     assert_eq!(check(&text).leaderless(), Duration::from_millis(40));
 }

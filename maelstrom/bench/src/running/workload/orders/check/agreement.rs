@@ -1,4 +1,4 @@
-//! Checks that all nodes return the same state in the final phase.
+//! Checks that all nodes return the same state in the *final reads*, which query every node at the end of a run.
 
 use super::CATALOG;
 use super::ledger::{CompletedRead, Ledger, reply_status};
@@ -6,11 +6,12 @@ use crate::check::findings::{Example, Findings};
 use crate::history::{History, Operation};
 use crate::workload::findings::{example_at, string_field, unanswered_requests};
 
-/// Reports final reads that differ between nodes or were never answered.
+/// Reports final reads that differ between nodes, and final reads that were never answered. `ledger` is an index of the
+/// requests and replies in `history`.
 pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<'_>) {
     let mut examples = Vec::new();
-    // An operation with an unknown outcome may take effect between two final reads, so the reads may differ by up to
-    // that operation's quantity.
+    // An order or restock with an unknown outcome may take effect between two final reads. The reads may therefore
+    // differ by up to the total quantity of all such operations.
     for (reads, field, subject) in [
         (&ledger.stock_reads, "stock", "stock"),
         (&ledger.statistics_reads, "sold", "statistics"),
@@ -58,7 +59,7 @@ pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<
     report_unanswered_reads(findings, history);
 }
 
-/// Reports final reads for which no attempt succeeded.
+/// Reports the final reads that failed on every attempt.
 fn report_unanswered_reads(findings: &mut Findings, history: &History) {
     let final_requests = history.pairs().filter(|(op, _)| op.is_final());
     let examples = unanswered_requests(final_requests).map(|read| {
@@ -72,7 +73,7 @@ fn report_unanswered_reads(findings: &mut Findings, history: &History) {
     CATALOG.report(findings, "no-final-answer", examples.collect());
 }
 
-/// Returns the total quantity of a product in all orders and restocks whose outcome is unknown.
+/// Returns the total quantity of `product` in the orders and restocks that have an unknown outcome.
 fn indeterminate_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
     let orders = ledger
         .orders
@@ -92,7 +93,7 @@ fn has_indeterminate_payment(ledger: &Ledger<'_>, payments: &[&str]) -> bool {
     payments.any(|payment| payment.attempts.has_unknown_outcome())
 }
 
-/// Returns an example that lists each node's final read.
+/// Describes a disagreement about `subject` by listing each node's final read.
 fn disagreement_example(subject: &str, final_reads: &[&CompletedRead<'_>]) -> Example {
     let replies = final_reads.iter().map(|read| {
         let reply = read.completion.value.to_json();

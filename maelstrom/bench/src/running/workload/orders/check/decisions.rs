@@ -1,5 +1,9 @@
-//! Checks that acknowledged decisions and payments are visible to later reads and never change. An order's *decision*
-//! is whether it was accepted or rejected. A payment that arrives before the decision is *held* until then.
+//! Checks the decisions and payments of orders. Once a node has acknowledged a decision or a payment, later reads must
+//! see it, and it must never change.
+//!
+//! An order's *decision* is whether the order was accepted or rejected. A payment that arrives before the decision is
+//! *held* until the order is decided. A payment is *captured* when it takes effect, which makes the order `paid`. An
+//! order's `evidence` is the list of replies that show its decision, earliest first.
 
 use std::collections::BTreeMap;
 
@@ -50,8 +54,8 @@ impl OrderAnomalies {
         self.0.is_empty()
     }
 
-    /// Adds an example of `anomaly` that cites `replies` as proof. `explain` builds the text of the example from a
-    /// description of each reply.
+    /// Adds an example of `anomaly` that cites `replies` as proof. `explain` receives one description per reply, and
+    /// returns the example's text.
     fn add_example<const N: usize>(
         &mut self,
         anomaly: &'static str,
@@ -96,6 +100,8 @@ impl OrderAnomalies {
         for read in &order.status_reads {
             let (invocation_index, reply) = (read.invocation.index, read.completion);
             let reported_status = reply_status(reply);
+            // If one of the final reads at the end of the run misses data, the data counts as lost. If an earlier read
+            // misses data, that read is only stale.
             let anomaly_for = |final_anomaly| {
                 if read.invocation.is_final() {
                     final_anomaly
@@ -148,7 +154,7 @@ impl OrderAnomalies {
         }
     }
 
-    /// Checks the replies to one payment and its retries.
+    /// Checks the replies to all attempts at one payment, including retries.
     fn check_payment_replies(
         &mut self,
         order_payments: &OrderPayments<'_, '_>,
@@ -171,7 +177,7 @@ impl OrderAnomalies {
                 format!("payment {payment} of order {id} was taken ({a}) and refunded ({b})")
             });
         }
-        // A payment is settled once it is reported as paid or refunded.
+        // Find the first reply that settles the payment, that is, reports it as paid or refunded.
         let settling_reply = replies
             .iter()
             .map(|(_, reply)| *reply)
@@ -214,8 +220,9 @@ struct OrderPayments<'l, 'a> {
 }
 
 impl<'l, 'a> OrderPayments<'l, 'a> {
-    /// Returns a payment that must have been captured (taken effect) before `index`, and the reply that proves it. The
-    /// proof is either a `paid` reply, or a `held` reply for an order that was accepted before `index`.
+    /// Finds a payment that was certainly captured before the history index `index`. Returns the payment's ID and the
+    /// reply that proves the capture. A `paid` reply is such a proof. So is a `held` reply, if the order was accepted
+    /// before `index`.
     fn payment_captured_before(&self, index: HistoryIndex) -> Option<(&'l str, &'a Operation)> {
         let acceptance = self.order.evidence_for(Decision::Accepted);
         let is_accepted = acceptance.is_some_and(|evidence| evidence.completion.index < index);
@@ -235,7 +242,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         Some((string_field(&status_reply.value, "payment"), status_reply))
     }
 
-    /// Returns every payment that a reply reports as paid, with the first such reply.
+    /// Returns the ID of every payment that was reported as paid, together with the first reply that reported it.
     fn payments_reported_as_paid(&self) -> Vec<(&'l str, &'a Operation)> {
         let payments = self.payments.iter().flat_map(|&(payment, entry)| {
             let replies = entry.attempts.0.iter().filter_map(Attempt::ok_completion);
@@ -256,7 +263,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         paid_payments
     }
 
-    /// Returns whether `payment` may have taken effect on this order before `index`.
+    /// Returns whether `payment` may have taken effect on this order before the history index `index`.
     fn may_have_taken_effect(&self, payment: &str, index: HistoryIndex) -> bool {
         let mut payments = self.payments.iter();
         let entry = payments.find(|(id, entry)| *id == payment && entry.order == self.id);
@@ -266,7 +273,8 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         })
     }
 
-    /// Returns whether the order was accepted, never rejected, and had no other payment before `index`.
+    /// Returns whether a refund of `payment` at the history index `index` is unjustified. That is the case if the order
+    /// was accepted and never rejected, and no other payment can have taken effect by then.
     fn has_no_reason_to_refund(&self, payment: &str, index: HistoryIndex) -> bool {
         let mut others = self.payments.iter().filter(|(id, _)| *id != payment);
         self.order.evidence_for(Decision::Accepted).is_some()

@@ -1,5 +1,5 @@
-//! Compares the checker with an exhaustive search for a linearization, on histories in which each order is for a single
-//! product and every outcome is known.
+//! Tests the checker of the `orders` workload, an online shop, against an exhaustive search for a linearization. In the
+//! generated histories, each order is for a single product, and every operation has a known outcome.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,30 +12,37 @@ use crate::check::{Analysis, Verdict};
 use crate::workload::Orders;
 use eddy_judge::notation::history;
 
-/// A restock, an order, or a stock read. Requests with the same ID are identical.
+/// A request to restock a product, to order it, or to read its stock. Two requests with the same `f` and `id` are
+/// identical, like a request and its retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Request {
+    /// The function: `restock`, `order` or `stock`.
     f: &'static str,
     id: usize,
     product: usize,
     quantity: i64,
 }
 
-/// A request with its result and its position in the history. The result is 1 or 0 for an accepted or rejected order,
-/// the stock for a read, and 0 for a restock.
+/// A request and its result.
 #[derive(Clone, Copy, Debug)]
 struct Call {
     request: Request,
+    /// For an order, 1 if it was accepted and 0 if it was rejected. For a read, the stock. For a restock, always 0.
     result: i64,
+    /// The position of the invocation in the history.
     invoked: usize,
+    /// The position of the completion in the history.
     returned: usize,
 }
 
 /// The sequential specification of a shop.
 #[derive(Clone, Debug, Default)]
 struct Shop {
+    /// The quantity in stock, by product.
     stock: BTreeMap<usize, i64>,
+    /// The IDs of the restocks that have been applied.
     restocks: BTreeSet<usize>,
+    /// Whether each order was accepted, by ID.
     decisions: BTreeMap<usize, bool>,
 }
 
@@ -63,7 +70,8 @@ impl Shop {
     }
 }
 
-/// Tries every ordering of the calls that respects real time.
+/// Returns whether the `remaining` calls are linearizable, starting from the state `shop`. Tries every sequence of the
+/// calls that respects real time.
 fn is_linearizable(shop: &Shop, remaining: &[Call]) -> bool {
     let Some(first_return) = remaining.iter().map(|call| call.returned).min() else {
         return true;
@@ -79,8 +87,8 @@ fn is_linearizable(shop: &Shop, remaining: &[Call]) -> bool {
         })
 }
 
-/// Generates a request. The ID determines the request's contents, and the range of IDs is small, so some requests are
-/// repeated.
+/// Generates a request. The product and the quantity are derived from the ID. There are only a few IDs, so some
+/// requests are repeated.
 fn request() -> impl Strategy<Value = Request> {
     let request = |f, id_count: usize| {
         (0..id_count).prop_map(move |id| Request {
@@ -91,6 +99,7 @@ fn request() -> impl Strategy<Value = Request> {
         })
     };
     let orders = || request("order", 9);
+    // `orders()` appears twice, so that half of the requests are orders.
     prop_oneof![
         request("restock", 6),
         orders(),
@@ -99,13 +108,15 @@ fn request() -> impl Strategy<Value = Request> {
     ]
 }
 
-/// Generates calls with the results of a correct shop, and then overwrites up to two results with random values. Each
-/// call has three timestamps: invocation, effect and return.
+/// Generates concurrent calls, and computes their results by executing them on a correct shop. Then overwrites up to
+/// two of the results with random values.
 fn calls() -> impl Strategy<Value = Vec<Call>> {
     let timing = (0..40_u32, 0..12_u32, 0..12_u32);
     let call = (request(), timing);
     let corruptions = prop::collection::vec((any::<prop::sample::Index>(), 0..6_i64), 0..=2);
     (prop::collection::vec(call, 1..8), corruptions).prop_map(|(samples, corruptions)| {
+        // Each event is `(time, call index, phase)`. Phase 0 is the invocation, 1 is the moment at which the call takes
+        // effect, and 2 is the return.
         let mut events: Vec<(u32, usize, u32)> = Vec::new();
         for (call, (_, (start, effect_delay, return_delay))) in samples.iter().enumerate() {
             let effect = start + effect_delay;
@@ -115,7 +126,7 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
                 (effect + return_delay, call, 2),
             ]);
         }
-        // Sort by time. Simultaneous events of one call stay in the order invocation, effect, return.
+        // Sort by time. If two events of a call have the same time, their phases keep them in sequence.
         events.sort();
         let mut shop = Shop::default();
         let blank_call = |(request, _): &(Request, _)| Call {

@@ -1,5 +1,6 @@
-//! Indexes a history by order, restock and payment ID. For each ID, the index holds the requests that were sent and the
-//! facts that the replies prove.
+//! Indexes a history of the `orders` workload, in which clients place orders, pay for them and restock products. Every
+//! order, payment and restock has an ID. For each ID, the index (the *ledger*) holds the requests that were sent and
+//! the facts that the replies prove.
 
 use std::collections::BTreeMap;
 
@@ -62,7 +63,7 @@ impl<'a> Attempts<'a> {
         attempts.filter(move |attempt| !attempt.completion.is_some_and(is_failure))
     }
 
-    /// Returns the index of the first invocation that may have taken effect.
+    /// Returns the invocation index of the earliest attempt that may have taken effect.
     pub fn earliest_effect_index(&self) -> Option<HistoryIndex> {
         self.possibly_applied().map(Attempt::invocation_index).min()
     }
@@ -77,21 +78,21 @@ impl<'a> Attempts<'a> {
         self.0.len() > 1
     }
 
-    /// Returns whether any attempt has an unknown outcome. Such an attempt may take effect at any time, even after the
-    /// run.
+    /// Returns whether any attempt has an unknown outcome. Such an attempt may take effect at any time after its
+    /// invocation, even after the history ends.
     pub fn has_unknown_outcome(&self) -> bool {
         self.0.iter().any(Attempt::has_unknown_outcome)
     }
 }
 
-/// A line of an order: a product and a quantity.
+/// A line item of an order: a product and a quantity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Line<'a> {
     pub product: &'a str,
     pub quantity: i64,
 }
 
-/// A reply that shows how an order was decided.
+/// A reply that shows whether an order was accepted or rejected.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Evidence<'a> {
     pub decision: Decision,
@@ -103,7 +104,7 @@ pub(super) struct Evidence<'a> {
 pub(super) struct Order<'a> {
     pub lines: Vec<Line<'a>>,
     pub attempts: Attempts<'a>,
-    /// The replies that show the order's decision, in the order in which they completed.
+    /// The replies that show whether the order was accepted or rejected, earliest first.
     pub evidence: Vec<Evidence<'a>>,
     /// The IDs of the payments that were sent for this order.
     pub payments: Vec<&'a str>,
@@ -112,20 +113,21 @@ pub(super) struct Order<'a> {
 }
 
 impl Order<'_> {
-    /// Returns the first reply that shows this decision.
+    /// Returns the first reply that shows `decision`.
     pub fn evidence_for(&self, decision: Decision) -> Option<&Evidence<'_>> {
         self.evidence
             .iter()
             .find(|evidence| evidence.decision == decision)
     }
 
-    /// Returns the history index of the first reply that shows this decision.
+    /// Returns the history index of the first reply that shows `decision`.
     pub fn decision_index(&self, decision: Decision) -> Option<HistoryIndex> {
         self.evidence_for(decision)
             .map(|evidence| evidence.completion.index)
     }
 
-    /// Returns whether the order may have been accepted.
+    /// Returns whether the order may have been accepted. This is `false` if a reply shows a rejection. Otherwise it is
+    /// `true` if a reply shows an acceptance, or if an attempt to place the order may have taken effect.
     pub fn may_be_accepted(&self) -> bool {
         self.evidence_for(Decision::Rejected).is_none()
             && (self.attempts.earliest_effect_index().is_some()
@@ -165,15 +167,15 @@ impl<'a> CompletedRead<'a> {
     }
 }
 
-/// The operations of a history, indexed by ID. Stock and statistics reads are indexed by product.
+/// The operations of a history. Orders, restocks and payments are keyed by their IDs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ledger<'a> {
     pub orders: BTreeMap<&'a str, Order<'a>>,
     pub restocks: BTreeMap<&'a str, Restock<'a>>,
     pub payments: BTreeMap<&'a str, Payment<'a>>,
-    /// The stock reads of each product.
+    /// The successful `stock` operations, keyed by product.
     pub stock_reads: BTreeMap<&'a str, Vec<CompletedRead<'a>>>,
-    /// The statistics reads of each product.
+    /// The successful `statistics` operations, keyed by product.
     pub statistics_reads: BTreeMap<&'a str, Vec<CompletedRead<'a>>>,
 }
 
@@ -293,7 +295,7 @@ impl<'a> Order<'a> {
     }
 }
 
-/// Returns the status in a reply.
+/// Returns the order status that a reply reports, such as `accepted` or `paid`.
 pub(super) fn reply_status(reply: &Operation) -> &str {
     string_field(&reply.value, "status")
 }

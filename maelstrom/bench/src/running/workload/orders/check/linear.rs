@@ -1,8 +1,13 @@
-//! An exact linearizability check for individual orders and products.
+//! An exact linearizability check for each customer order and each product.
 //!
 //! The modules [`stock`](super::stock) and [`decisions`](super::decisions) examine one reply at a time, and give each
-//! anomaly a specific name. However, some replies are contradictory only in combination. This module therefore searches
-//! for a linearization of each order, and of each product whose operations all have known outcomes.
+//! anomaly a specific name. However, replies that are each plausible may still contradict one another. This module
+//! therefore searches for a linearization of the operations on each order. It does the same for each product, provided
+//! that all operations on the product have known outcomes.
+//!
+//! An order has one *line* per product. The order's *decision* is whether it is accepted or rejected. A `Ledger` is an
+//! index of the history's operations. A *call* is an operation in the form that the linearizability search takes as
+//! input.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,9 +23,13 @@ const MAX_CONFIGURATIONS: usize = 50_000;
 /// An operation on the stock of one product.
 #[derive(Clone, Copy, Debug)]
 enum StockOp {
+    /// Adds this quantity to the stock.
     Restock(i64),
+    /// Accepts an order for this quantity.
     Sell(i64),
+    /// Rejects an order for this quantity, because the stock is too low.
     Reject(i64),
+    /// Observes this stock level.
     Read(i64),
 }
 
@@ -50,6 +59,7 @@ impl Model for StockModel {
 pub(super) fn check_products(findings: &mut Findings, ledger: &Ledger<'_>) {
     let mut examples: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
     for (product, (calls, replies)) in stock_calls(ledger) {
+        // `Stuck` holds the index of the first call that cannot be linearized.
         if let Outcome::Stuck(stuck_index) = linearize(&StockModel, &calls, MAX_CONFIGURATIONS) {
             let (anomaly, description) = match calls[stuck_index].op {
                 StockOp::Sell(quantity) => ("oversold", format!("an order for {quantity}")),
@@ -83,8 +93,8 @@ type StockCalls<'a> = (Vec<Call<StockOp>>, Vec<&'a Operation>);
 
 /// Returns the calls on each product. A product is omitted if any of its operations has an unknown outcome.
 ///
-/// Rejections are included only if every order is for a single product. Otherwise a rejection may be due to a shortage
-/// of another product, or to stock that another order had temporarily reserved.
+/// Rejections are included only if every order is for a single product. If some order has several products, a rejection
+/// has two other possible causes: a shortage of a different product, or a temporary reservation by another order.
 fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
     let mut products: BTreeMap<&str, StockCalls<'a>> = BTreeMap::new();
     let mut excluded_products = Vec::new();
@@ -117,6 +127,7 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
             continue;
         };
         for line in &order.lines {
+            // `order.evidence` lists the replies that reveal the order's decision.
             let Some(evidence) = order.evidence.first() else {
                 excluded_products.push(line.product);
                 continue;
@@ -145,16 +156,21 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct OrderState<'a> {
     decision: Option<Decision>,
+    /// The ID of the payment that was *captured*, that is, used to pay for the order. All other payments are refunded.
     captured_payment: Option<&'a str>,
-    /// The payments that arrived before the order, and are held until the order is decided.
+    /// The IDs of the payments that arrived before the order was decided. These payments are held until the decision.
     held_payments: BTreeSet<&'a str>,
 }
 
-/// An operation on one order, with the result that the client observed, if any.
+/// An operation on one order, and the result that the client observed. `None` means that the result is unknown.
 #[derive(Clone, Copy, Debug)]
 enum OrderOp<'a> {
+    /// Places the order. Contains the decision that the reply reported.
     Decide(Option<Decision>),
+    /// Pays for the order. Contains the payment's ID, and the status that the reply reported.
     Pay(&'a str, Option<&'a str>),
+    /// Reads the order. Contains the observed status and the captured payment's ID. The ID is empty if no payment was
+    /// captured.
     Read(&'a str, &'a str),
 }
 
@@ -197,7 +213,8 @@ impl<'a> Model for OrderModel<'a> {
 }
 
 impl<'a> OrderState<'a> {
-    /// Returns the possible states after a decision. Any of the held payments may be the one that takes effect.
+    /// Returns the possible states after a decision. An accepted order may capture any one of the held payments, so
+    /// there can be several such states.
     fn decide(mut self, decision: Decision) -> Vec<OrderState<'a>> {
         if self.decision.is_some() {
             return vec![self];
@@ -217,7 +234,7 @@ impl<'a> OrderState<'a> {
             .collect()
     }
 
-    /// Returns the state after a payment, and the status of the reply.
+    /// Applies a payment. Returns the new state, and the status that the reply must have.
     fn pay(mut self, payment: &'a str) -> (OrderState<'a>, &'static str) {
         let reply = match (self.decision, self.captured_payment) {
             (None, _) => {
@@ -267,7 +284,7 @@ pub(super) fn check_orders(findings: &mut Findings, ledger: &Ledger<'_>) {
     );
 }
 
-/// The calls on one order, and the reply to each call that has one.
+/// The calls on one order, and the reply to each call (`None` if the call got no reply).
 type OrderCalls<'a> = (Vec<Call<OrderOp<'a>>>, Vec<Option<&'a Operation>>);
 
 fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
@@ -298,8 +315,8 @@ fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
                 OrderOp::Pay(payment, reply.map(reply_status)),
             );
             if reply.is_some_and(|reply| reply_status(reply) != "held") {
-                // The node may have held the payment, and delayed its reply until the order was decided. Add a second
-                // call, without a result, that models the moment when the node began to hold the payment.
+                // The node may have held the payment at first, and replied only after the order was decided. Add a
+                // second call to model the moment when the hold began. This extra call has no result.
                 add_call(invoked, reply, OrderOp::Pay(payment, None));
             }
         }

@@ -1,12 +1,14 @@
-//! The orders checker.
+//! The checker for the `orders` workload, in which clients restock products, place orders and pay for them. An order's
+//! *decision* is whether it was accepted or rejected.
 //!
-//! Module [`ledger`] indexes the history by ID, and module [`movements`] derives bounds on the stock at every point in
-//! the history. The remaining modules check these properties:
+//! Module [`ledger`] indexes the history by the IDs of orders, restocks and payments. Module [`movements`] computes
+//! lower and upper bounds on each product's stock throughout the history. The remaining modules check these properties:
 //!
-//! - [`stock`] and [`readings`]: order decisions and stock reads are consistent with the stock bounds.
-//! - [`decisions`]: acknowledged decisions and payments are visible and final.
+//! - [`stock`] and [`readings`]: stock reads and decisions are consistent with those bounds.
+//! - [`decisions`]: once a decision or payment is acknowledged, later reads see it, and it never changes.
 //! - [`agreement`]: all nodes agree at the end.
-//! - [`linear`]: each order is linearizable, and so is each product whose operations all have known outcomes.
+//! - [`linear`]: the operations on each order are linearizable. So are the operations on each product, if they all have
+//!   known outcomes.
 
 mod agreement;
 mod decisions;
@@ -60,8 +62,8 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     stock::report_unjustified_rejections(&mut findings, &ledger, &totals);
     agreement::check(&mut findings, history, &ledger);
     readings::check_final_statistics(&mut findings, &ledger, &totals);
-    // Run a linearizability search only if the simpler checks found nothing. For orders, only the checks of module
-    // `decisions` count. For products, every check counts.
+    // Run the linearizability searches only if the simpler checks found nothing. The search on orders is skipped if
+    // module `decisions` found an anomaly. The search on products is skipped if any check found an anomaly.
     if orders_are_consistent {
         linear::check_orders(&mut findings, &ledger);
     }
@@ -106,7 +108,7 @@ impl OrdersAnalysis {
     }
 }
 
-/// Returns the number of answered orders per second of the main phase.
+/// Returns the number of answered orders per second during the main phase, which precedes the run's final reads.
 fn orders_per_second(history: &History) -> f64 {
     let main_phase_ops = || history.clients().filter(|op| !op.is_final());
     let end = main_phase_ops().map(|op| op.time).max().unwrap_or_default();
@@ -120,7 +122,8 @@ fn orders_per_second(history: &History) -> f64 {
     }
 }
 
-/// Returns charts of each product's stock over time, and of the order latency with and without faults.
+/// Returns two charts. The first shows each product's stock over time. The second shows the latency of orders, with and
+/// without faults.
 fn charts(history: &History, ledger: &Ledger<'_>) -> Vec<Chart> {
     let mut series = Vec::new();
     for product in ledger.products() {

@@ -1,15 +1,17 @@
-//! Computes bounds on each product's stock at any moment.
+//! Computes bounds on each product's stock at any point in the history. A restock increases the stock, and a sale (an
+//! accepted order) decreases it.
 //!
-//! Between its first request and its first reply, an operation is *possible*: it may or may not have taken effect.
-//! After a successful reply, it is also *certain*. The lower bound on the stock is the certain restocks minus the
-//! possible sales. The upper bound is the possible restocks minus the certain sales. All four quantities are prefix
-//! sums over the history.
+//! An operation counts as *possible* from its first request onward, because it may have taken effect. It counts as
+//! *certain* from its first successful reply onward. Every certain operation thus also counts as possible.
+//!
+//! The stock is at least the certain restocks minus the possible sales. It is at most the possible restocks minus the
+//! certain sales. Each of these four terms is a running total over the history.
 
 use std::collections::BTreeMap;
 
 use super::ledger::{CompletedRead, Decision, HistoryIndex, Ledger, Line};
 
-/// A running total, indexed by position in the history.
+/// A running total. Each pair holds the history index of a change, and the total after that change.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RunningTotal(Vec<(HistoryIndex, i64)>);
 
@@ -30,8 +32,8 @@ impl RunningTotal {
     }
 }
 
-/// The quantities that have a running total. Restocks and sales are counted in units of the product. `PossibleOrders`
-/// and `CertainOrders` count the accepted orders that include the product.
+/// What a running total counts. Restocks and sales are counted in units of the product. `PossibleOrders` and
+/// `CertainOrders` count how many accepted orders include the product.
 #[derive(Clone, Copy)]
 pub(super) enum Quantity {
     PossibleRestocks,
@@ -40,7 +42,7 @@ pub(super) enum Quantity {
     CertainSales,
     PossibleOrders,
     CertainOrders,
-    /// The quantity requested by all orders that may have been processed, whether they were accepted or not.
+    /// The units requested by all orders that may have been processed, including rejected orders.
     Demand,
     /// The part of the demand that is known to have been rejected.
     RejectedDemand,
@@ -99,7 +101,7 @@ impl StockTotals {
             .collect()
     }
 
-    /// Returns the total of one quantity just before the history entry at `index`.
+    /// Returns the running total for `kind` just before the history entry at `index`.
     pub fn total_before(&self, index: HistoryIndex, kind: Quantity) -> i64 {
         self.0[kind as usize].total_before(index)
     }
@@ -114,8 +116,9 @@ impl StockTotals {
         (min.max(0), max)
     }
 
-    /// Returns the minimum stock between `start` and `end`, assuming that every concurrent order took its full
-    /// quantity. The order under test, which requested `own_quantity`, is not counted.
+    /// Returns the lowest stock that one order could have found between `start` and `end`. Assumes that every
+    /// concurrent order took all the units that it requested. The order's own request, `own_quantity`, is not
+    /// subtracted.
     pub fn min_stock_between(
         &self,
         start: HistoryIndex,
@@ -128,7 +131,8 @@ impl StockTotals {
         self.total_before(start, Quantity::CertainRestocks) - competing_demand
     }
 
-    /// Returns the minimum and maximum of each counter in a final statistics read.
+    /// Returns the bounds on a product's statistics, which clients read at the end of a run. There are two counters:
+    /// the number of accepted orders and the number of units sold. Each is returned as `(name, min, max)`.
     pub fn statistics_bounds(&self, read: &CompletedRead<'_>) -> [(&'static str, i64, i64); 2] {
         let (start, end) = (read.invocation.index, read.completion.index);
         let bounds = |name, certain, possible| {
@@ -145,8 +149,8 @@ impl StockTotals {
     }
 }
 
-/// Checks a stock read against its bounds. Returns `None` if the read is within them. Otherwise returns the stock that
-/// was read, a description of the bounds, and the bounds themselves.
+/// Checks a read of a product's stock against the bounds. Returns `None` if the result is within the bounds. Otherwise
+/// returns the stock that was read, a description of the bounds, and the bounds as `(min, max)`.
 pub(super) fn find_bounds_violation(
     totals_by_product: &BTreeMap<&str, StockTotals>,
     product: &str,

@@ -1,4 +1,7 @@
-//! Checks the replies to `stock` and `statistics` requests.
+//! Checks the replies to `stock` and `statistics` requests in the orders workload.
+//!
+//! The `Ledger` summarizes the orders and restocks in the history. An order or restock may be concurrent with a read,
+//! or may have an unknown outcome. The checks therefore accept any result between a lower and an upper bound.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +10,10 @@ use super::ledger::{Decision, Ledger, Order};
 use super::movements::{StockTotals, find_bounds_violation};
 use crate::check::findings::{Example, Findings, cite_without_process};
 
-/// Reports stock reads that are outside the possible bounds. An incorrect read in the final phase is reported as a more
-/// specific anomaly: a lost restock, a request that was counted twice, or a leak (any other difference).
+/// Reports each `stock` reply whose value is out of bounds.
+///
+/// A wrong value at the end of the run gets a more specific diagnosis: a restock was lost, or a retried request was
+/// counted twice. If neither explains the value, the anomaly is called a *leak*.
 pub(super) fn check_stock_reads(
     findings: &mut Findings,
     ledger: &Ledger<'_>,
@@ -48,7 +53,8 @@ pub(super) fn check_stock_reads(
     CATALOG.report_all(findings, by_anomaly, &anomalies);
 }
 
-/// Returns the most likely anomaly behind a wrong final stock, and a description.
+/// Diagnoses a final `stock` that is outside `min..=max`. Returns the name of the most likely anomaly, and a
+/// description of the difference.
 fn diagnose_final_stock(
     ledger: &Ledger<'_>,
     product: &str,
@@ -97,7 +103,8 @@ fn diagnose_final_stock(
     }
 }
 
-/// Reports final statistics that do not match the accepted orders.
+/// Checks the `statistics` replies at the end of the run against the accepted orders, and reports any mismatch. A reply
+/// has two counters: the number of accepted orders and the number of units sold.
 pub(super) fn check_final_statistics(
     findings: &mut Findings,
     ledger: &Ledger<'_>,

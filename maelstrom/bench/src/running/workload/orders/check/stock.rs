@@ -1,4 +1,6 @@
-//! Finds orders that were accepted without enough stock, or rejected despite enough stock.
+//! Finds orders that were accepted although there was too little stock, or rejected although there was enough.
+//!
+//! An order consists of *lines*, each with a product and a quantity.
 
 use std::collections::BTreeMap;
 
@@ -8,22 +10,22 @@ use super::movements::{Quantity, StockTotals};
 use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::workload::findings::string_field;
 
-/// An oversold product, with the stock movements up to the point where it was oversold.
+/// A product that was *oversold*: more units were sold than had been restocked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Oversold {
     /// The product.
     pub product: String,
-    /// The restocks and accepted orders. The last order exceeded the stock.
+    /// The product's restocks and accepted orders, up to and including the order that exceeded the stock.
     pub movements: Vec<Movement>,
 }
 
-/// A restock, or an order that was accepted.
+/// A change in a product's stock: either a restock or an accepted order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Movement {
-    /// A history index. For a restock, it points to the first request. For an order, it points to the first reply that
-    /// shows the order as accepted.
+    /// An index into the history. For a restock, it points to the first attempt that may have taken effect. For an
+    /// order, it points to the first reply that shows that the order was accepted.
     pub operation: usize,
     /// The change in stock.
     pub change: i64,
@@ -32,7 +34,7 @@ pub struct Movement {
 }
 
 impl Oversold {
-    /// Collects the stock movements of a product up to `end`.
+    /// Collects the stock movements of a product, up to and including the history index `end`.
     fn from_ledger(end: HistoryIndex, product: &str, ledger: &Ledger<'_>) -> Oversold {
         let restocks = ledger.restocks.values();
         let restocks = restocks.filter(|restock| restock.product == product);
@@ -63,8 +65,8 @@ impl Oversold {
     }
 }
 
-/// Reports every product for which the accepted orders exceed the maximum quantity that could have been restocked.
-/// Returns the first such product.
+/// Reports every oversold product, and returns the first such product. A product is oversold if, at some point, more
+/// units had certainly been sold than could have been restocked.
 pub(super) fn report_oversold(
     findings: &mut Findings,
     ledger: &Ledger<'_>,
@@ -83,6 +85,7 @@ pub(super) fn report_oversold(
     let mut first_oversold: Option<Oversold> = None;
     for (product, id, order, index) in acceptances {
         let product_totals = &totals_by_product[product];
+        // Use `index + 1` so that `sold` includes this order.
         let (sold, restocked) = (
             product_totals.total_before(index + 1, Quantity::CertainSales),
             product_totals.total_before(index, Quantity::PossibleRestocks),
@@ -119,7 +122,7 @@ fn describe_acceptance(id: &str, order: &Order<'_>, product: &str) -> String {
     }
 }
 
-/// Reports rejected orders for which there must have been enough stock.
+/// Reports the orders that were rejected although there was certainly enough stock.
 pub(super) fn report_unjustified_rejections(
     findings: &mut Findings,
     ledger: &Ledger<'_>,

@@ -1,19 +1,25 @@
-//! Tests each anomaly with a minimal history, and with a similar history that is valid.
+//! Tests the checker of the `orders` workload. Each anomaly is tested with a minimal invalid history and with a similar
+//! valid history.
+//!
+//! In these histories, `p0` is a product, `r1` a restock, `o1` an order and `y1` a payment. An order lists its items in
+//! the form `PRODUCT:QUANTITY`. A payment is *captured* when it takes effect, and its reply is then `paid`. A payment
+//! that arrives before its order is *held* until the order arrives.
 
 use super::*;
 use crate::check::{Analysis, Verdict};
 use crate::workload::Orders;
 use eddy_judge::notation::history;
 
-/// Checks a sequential history of lines in the form `PROCESS F ARGUMENTS [=> ANSWER]`. A line without an answer has an
-/// unknown outcome, and `=> refused` is a definite failure. Process *i* uses node *i* modulo 3. The prefix `final`
-/// marks a final read.
+/// Checks a sequential history. Each line is one operation, in the form `PROCESS FUNCTION ARGUMENTS [=> ANSWER]`. If
+/// the answer is omitted, the request timed out and its outcome is unknown. `=> refused` is a definite failure. Process
+/// *i* uses node *i* modulo 3. The prefix `final` marks a read in the final phase, after the faults have ended.
 fn analyze(lines: &[&str]) -> OrdersAnalysis {
     let text: String = lines.iter().map(|line| history_entries(line)).collect();
     let settings = Settings::new(&Orders, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     check(&history(&text), &settings)
 }
 
+/// Expands one line of the notation that `analyze` accepts into two history entries: an invocation and a completion.
 fn history_entries(line: &str) -> String {
     let (line, final_flag) = match line.strip_prefix("final ") {
         Some(rest) => (rest, ":final? true"),
@@ -83,8 +89,8 @@ fn anomalies(lines: &[&str]) -> Vec<String> {
         .collect()
 }
 
-/// Asserts that the history is valid. Adds an unrelated sale first, because the verdict for a history without sales is
-/// unknown.
+/// Asserts that the history is valid. An unrelated accepted order is added first, because the checker returns
+/// `Verdict::Unknown` if no order was accepted.
 fn assert_valid(lines: &[&str]) {
     let sale = ["0 restock r0 p9 1 => ok", "0 order o0 p9:1 => accepted"];
     let analysis = analyze(&[&sale, lines].concat());
@@ -142,7 +148,7 @@ fn stock_read_must_be_within_bounds() {
 
 #[test]
 fn individually_valid_reads_may_contradict_each_other() {
-    // The restock is concurrent with both reads. If the first read sees it, the second must too.
+    // The restock is concurrent with both reads. If the first read sees the restock, the second read must see it too.
     let node = |n: u32, f: &str| format!("{{:product \"p0\" :node \"n{n}\" {f}}}");
     let restock = "{:restock \"r1\" :product \"p0\" :quantity 5 :node \"n0\"}";
     let analyze_with = |first: u32, second: u32| {
@@ -187,7 +193,7 @@ fn acknowledged_order_is_visible_to_later_and_final_reads() {
     );
     let actual = anomalies(&[prefix[0], prefix[1], "final 1 status o1 => unknown"]);
     assert!(actual.contains(&"lost-order".to_owned()), "{actual:?}");
-    // If the outcome of an order is unknown, its status may remain `unknown`.
+    // An order that timed out may never have arrived, so the node may report its status as `unknown`.
     assert_valid(&[
         prefix[0],
         prefix[1],
@@ -234,8 +240,8 @@ fn held_payment_is_captured_when_order_is_accepted() {
     assert_valid(&[prefix[0], prefix[1], rejected, "1 pay o1 y1 => refunded"]);
 }
 
-/// Payment y2 arrives before its order, so the node holds it. Payment y1 may still be the one that is captured (takes
-/// effect), but only if it was invoked before the order, so that it could have been held too.
+/// The node holds payment y2, but later captures payment y1 instead. That is allowed only if y1 was invoked before the
+/// order, because the node may then have held y1 too.
 #[test]
 fn in_flight_payment_may_count_as_held() {
     let prefix = ["0 restock r1 p0 5 => ok", "1 pay o1 y2 => held"].map(history_entries);
@@ -322,7 +328,7 @@ fn order_with_enough_stock_must_not_be_rejected() {
     assert_valid(&[restock, "0 order o1 p0:6 => rejected"]);
     // Another order with an unknown outcome may have taken the stock.
     assert_valid(&[restock, "1 order o2 p0:3", "0 order o1 p0:3 => rejected"]);
-    // One line with insufficient stock justifies the rejection.
+    // The whole order may be rejected if one of its products (here, p1) is out of stock.
     assert_valid(&[restock, "0 order o1 p0:3 p1:1 => rejected"]);
 }
 
@@ -335,6 +341,8 @@ fn wrong_final_stock_is_classified_by_likely_cause() {
         "1 order o1 p0:3 => accepted",
     ];
     let [a, b, c, d] = prefix;
+    // The correct stock is 5 + 7 - 3 = 9. The stock is 2 if restock r2 is lost, and 6 if order o1 is counted twice. No
+    // single operation explains 8 or 11, so the checker reports those values as a `leak`.
     assert_valid(&[a, b, c, d, "final 0 stock p0 => 9"]);
     for (stock, anomaly) in [
         ("2", "lost-restock"),

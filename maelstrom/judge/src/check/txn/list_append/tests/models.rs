@@ -1,4 +1,8 @@
 //! Tests which anomalies each consistency model forbids.
+//!
+//! `concurrent` builds a history in which all transactions overlap. `sequential` builds a history
+//! from `(process, transaction)` pairs that run one after another. `assert_reports` checks that the
+//! analysis found exactly the listed anomalies.
 
 use expect_test::expect;
 
@@ -45,6 +49,8 @@ fn session_must_read_its_own_writes() {
     assert_reports(&check_under("serializable", &own_write_missed), &[]);
 }
 
+/// An indeterminate transaction (`info`) may take effect at any time after it began, so a later
+/// read may miss its writes.
 #[test]
 fn indeterminate_transaction_has_no_real_time_successors() {
     let unseen = sequential(&[
@@ -53,7 +59,7 @@ fn indeterminate_transaction_has_no_real_time_successors() {
         (1, "[[:r x [1]]]"),
     ]);
     assert_reports(&check_under("strict-serializable", &unseen), &[]);
-    // The append cannot be read by a transaction that ended before the append began.
+    // However, a read that ended before the transaction began must not see its append.
     let early_read = sequential(&[(1, "[[:r x [1]]]"), (0, "info [[:append x 1]]")]);
     assert_reports(
         &check_under("strict-serializable", &early_read),
@@ -69,7 +75,7 @@ fn multiple_models_combine_their_forbidden_anomalies() {
         &models(&["read-committed", "strict-serializable"]),
     );
     assert_reports(&combined, &["G-single-item-realtime"]);
-    // `linearizable` is a model of single operations, so it forbids no transactional anomaly.
+    // `linearizable` applies only to single operations, so it allows all transactional anomalies.
     assert_reports(&check(&history, &models(&["linearizable"])), &[]);
 }
 
@@ -78,6 +84,7 @@ fn unrecognized_model_makes_verdict_unknown() {
     let cyclic = concurrent(&["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"]);
     let analysis = check(&cyclic, &models(&["serializable", "no-such-model"]));
     assert_eq!(analysis.verdict(), Verdict::Unknown);
+    // The error affects only this checker's verdict, not the analysis of the whole run.
     assert!(!analysis.aborts_run());
     let results = expect![[
         r#"{:error "there is no consistency model called no-such-model", :valid? :unknown}"#
@@ -91,11 +98,8 @@ fn unrecognized_model_makes_verdict_unknown() {
     );
 }
 
-/// In the expected table, each row is a model and each column is a history. An `x` means that the
-/// model forbids the history. From left to right, the histories show: a duplicate, a dirty write,
-/// an aborted read, an intermediate read, a dirty update, circular information flow, incompatible
-/// orders, a future read, an internal inconsistency, a lost update, read skew, a long fork, write
-/// skew, a session that misses its own write, and a stale read of another session's write.
+/// The expected table has one row per model, and one column per element of `histories`. An `x` in
+/// the table means that the model forbids the history.
 #[test]
 fn each_model_forbids_the_expected_anomalies() {
     let writes = [
@@ -109,20 +113,35 @@ fn each_model_forbids_the_expected_anomalies() {
     let failed = "fail [[:append x 1]]";
     let circular_flow = ["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"];
     let histories = [
+        // Duplicate element
         concurrent(&[x, "[[:r x [1 1]]]"]),
+        // Dirty write
         concurrent(&[writes[0], writes[1], read_x, read_y]),
+        // Aborted read
         concurrent(&[failed, "[[:r x [1]]]", y, "[[:r y [1]]]"]),
+        // Intermediate read
         concurrent(&["[[:append x 1] [:append x 2]]", "[[:r x [1]]]"]),
+        // Dirty update
         concurrent(&[failed, "[[:append x 2]]", read_x]),
+        // Circular information flow
         concurrent(&circular_flow),
+        // Incompatible orders
         concurrent(&[x, "[[:append x 2]]", "[[:r x [1]]]", "[[:r x [2 1]]]"]),
+        // Future read
         concurrent(&["[[:r x [1]] [:append x 1]]", "[[:r x [1]]]"]),
+        // Internal inconsistency
         concurrent(&["[[:append x 1]]", "[[:r x [1]] [:append x 2] [:r x [1]]]"]),
+        // Lost update
         concurrent(&[update[0], update[1], read_x]),
+        // Read skew
         concurrent(&[writes[0], "[[:r x [1]] [:r y nil]]"]),
+        // Long fork
         concurrent(&[x, y, fork[0], fork[1]]),
+        // Write skew
         concurrent(&["[[:r x nil] [:append y 1]]", "[[:r y nil] [:append x 1]]"]),
+        // A session misses its own write
         sequential(&[(0, x), (0, "[[:r x nil]]")]),
+        // Stale read of another session's write
         sequential(&[(0, x), (1, "[[:r x nil]]")]),
     ];
     let mut table = String::new();

@@ -1,4 +1,5 @@
-//! The brute-force oracle for the bank model. It checks the accounts and balances of each read.
+//! A test oracle for the bank model. It generates random histories, and computes their verdicts by
+//! brute force. Every read must show the same number of accounts and the same total balance.
 
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
@@ -8,8 +9,9 @@ use crate::check::Verdict;
 use crate::external::models::Options;
 use crate::history::Kind;
 
-/// The possible results of a read. The last three have a negative balance, a different total and an
-/// additional account, respectively.
+/// The account balances that a read may return. The last three entries are anomalous: the first of
+/// them has a negative balance, the second has a different total, and the third has an extra
+/// account.
 const BALANCES: [&[i64]; 7] = [
     &[5, 5],
     &[4, 6],
@@ -20,9 +22,10 @@ const BALANCES: [&[i64]; 7] = [
     &[5, 5, 0],
 ];
 
-/// Generates a history of alternating transfers and reads, and computes its expected verdict. There
-/// is one bank, whose key is 20.
+/// Generates a history of alternating transfers and reads, and computes its expected verdict. All
+/// operations use the same arbitrary key, 20, so there is only one bank.
 pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
+    // Generate up to 6 operations. A span holds an operation's start time, end time and outcome.
     let spans = spans(rng, 6);
     let balances: Vec<&[i64]> = spans
         .iter()

@@ -1,5 +1,8 @@
-//! The brute-force oracles for eventually consistent counters and sets. They check the final reads.
-//! A `Step` is one operation, and a history has at most two objects, with the keys 0 and 1.
+//! Test oracles that compute the expected verdict for eventually consistent counters and sets by
+//! brute force.
+//!
+//! A `Step` is one operation. A history has at most two objects (counters or sets), and their keys
+//! are 0 and 1.
 
 use super::objects::Step;
 use super::{Span, exists_execution};
@@ -23,14 +26,16 @@ fn result_of(read: &Step) -> &[i64] {
     read.result.as_deref().unwrap()
 }
 
-/// Returns the final reads: those that began after all updates of the counter had ended.
+/// Returns the *final reads* of a counter, which are the reads that began after all of its updates
+/// had ended.
 pub(super) fn final_reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     reads(steps, key)
         .filter(move |read| updates(steps, key).all(|update| update.span.end < read.span.start))
 }
 
-/// Requires every final read to return the sum of the acknowledged updates and any subset of the
-/// indeterminate updates.
+/// Returns the verdict for a history of counters. Each final read must equal `initial` plus the sum
+/// of the applied updates. These must include all acknowledged updates, and may include any updates
+/// whose outcome is unknown.
 pub(super) fn counter_verdict(steps: &[Step], initial: i64) -> Verdict {
     let is_possible = |read: &Step| {
         let updates: Vec<&Step> = updates(steps, read.key).collect();
@@ -40,6 +45,7 @@ pub(super) fn counter_verdict(steps: &[Step], initial: i64) -> Verdict {
         };
         exists_execution(
             &spans,
+            // The order of the updates does not affect their sum, so try only one order.
             |a, b| a < b,
             |applied_updates| {
                 result_of(read) == [initial + applied_updates.iter().map(delta).sum::<i64>()]
@@ -53,8 +59,9 @@ pub(super) fn counter_verdict(steps: &[Step], initial: i64) -> Verdict {
     )
 }
 
-/// Requires that reads return only added elements. The last read must also return every element
-/// that was acknowledged or observed before that read began.
+/// Returns the verdict for a history of sets. A read may return only elements that were added. In
+/// addition, the last read must return every element that was known to be in the set when that read
+/// began. An element is known once its addition was acknowledged or a read returned it.
 pub(super) fn set_verdict(steps: &[Step]) -> Verdict {
     let is_valid_for_key = |key| {
         let was_added = |element: &i64, read: &Step| {
@@ -85,8 +92,9 @@ pub(super) fn set_verdict(steps: &[Step]) -> Verdict {
     Verdict::from_valid((0..2).all(is_valid_for_key))
 }
 
-/// Returns whether the history has enough reads of the set to require a definite verdict. That
-/// takes a successful read. For eventual consistency, the last read must also be nonempty.
+/// Returns whether the history tests the set well enough that the checker must give a verdict other
+/// than `unknown`. The set must have at least one successful read. If `is_eventual` is true (the
+/// model is eventual consistency), the last read must also be nonempty.
 pub(super) fn is_set_tested(steps: &[Step], key: usize, is_eventual: bool) -> bool {
     let last = reads(steps, key).last();
     last.is_some_and(|read| !is_eventual || !result_of(read).is_empty())

@@ -1,5 +1,5 @@
 //! The brute-force oracle for Kafka-style logs. It checks the properties that Eddy's documentation
-//! lists: agreement on each log's content, causality, order within each process, and delivery.
+//! requires of a log. Each method of `Logs` checks one property.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -16,7 +16,8 @@ struct Record {
     message: usize,
 }
 
-/// An operation that sends a message, polls, does both, or assigns logs to its consumer.
+/// A client operation: a send, a poll, a transaction that does both, or an assignment. An
+/// *assignment* selects the logs that the process polls.
 #[derive(Clone)]
 struct Operation {
     span: Span,
@@ -27,9 +28,9 @@ struct Operation {
 
 #[derive(Clone, Copy)]
 struct Assignment {
-    /// The logs with the keys `0..key_count` are assigned.
+    /// The number of assigned logs. Their keys are `0..key_count`.
     key_count: usize,
-    /// Whether the consumer restarts at the beginning of each log.
+    /// Whether the process restarts at the beginning of each log.
     rewinds: bool,
 }
 
@@ -38,7 +39,8 @@ impl Operation {
         self.span.outcome == Kind::Ok
     }
 
-    /// Returns the records that a successful poll returned.
+    /// Returns the records that this operation polled. There are none if the operation did not
+    /// succeed.
     fn records(&self) -> impl Iterator<Item = Record> {
         self.polled_records
             .iter()
@@ -47,6 +49,7 @@ impl Operation {
             .filter(|_| self.is_ok())
     }
 
+    /// Returns whether this operation sends the message of `record`. The offset is not compared.
     fn sends(&self, record: Record) -> bool {
         self.sent_record.is_some_and(|sent_record| {
             (sent_record.key, sent_record.message) == (record.key, record.message)
@@ -91,8 +94,9 @@ impl Operation {
     }
 }
 
-/// Generates the operations of a server that mostly works: it may reorder operations, reuse an
-/// offset, or return wrong messages. Most histories end with a poll that reads all logs.
+/// Generates operations by simulating a slightly buggy server. The server occasionally reorders
+/// operations, reuses an offset, or returns wrong messages. Most histories end with a poll that
+/// reads all logs.
 fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
     let mut spans = spans(rng, 6);
     if rng.random_bool(0.8) {
@@ -115,8 +119,8 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
             polled_records: None,
             assignment: None,
         };
-        // Action 0 assigns, 1 to 4 poll, 5 polls and sends, and 6 to 9 send. Process 3 makes the
-        // final poll.
+        // The number `action` selects the operation: an assignment (0), a poll (1 to 4), a poll and
+        // a send (5), or a send (6 to 9). Process 3 performs only the final poll.
         let action = if span.process == 3 {
             1
         } else {
@@ -170,10 +174,11 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
     operations
 }
 
-/// The operations in invocation order, and every record that a client saw, in a poll or in the
-/// acknowledgment of a send.
+/// What the clients observed about the logs.
 struct Logs<'a> {
+    /// The operations, in invocation order.
     operations: &'a [Operation],
+    /// Every record that appeared in the result of a poll or in the acknowledgment of a send.
     seen_records: Vec<Record>,
 }
 
@@ -186,8 +191,8 @@ impl Logs<'_> {
         })
     }
 
-    /// Returns whether the operations have an order that respects real time, and in which every
-    /// message is sent before it is polled.
+    /// Returns whether the operations can be ordered so that every message is sent before it is
+    /// polled. The order must respect real time.
     fn is_causally_consistent(&self) -> bool {
         let spans: Vec<Span> = self
             .operations
@@ -230,8 +235,8 @@ impl Logs<'_> {
         })
     }
 
-    /// Returns whether a process reads a log in order and without gaps, until the log is unassigned
-    /// or rewound.
+    /// Returns whether `process` polls the log `key` in order and without gaps. The process may
+    /// start over after an assignment that rewinds the log or leaves it out.
     fn are_polls_consecutive(&self, process: usize, key: usize) -> bool {
         let mut position = None;
         for operation in self
@@ -263,8 +268,8 @@ impl Logs<'_> {
         true
     }
 
-    /// Returns whether each record that a client saw appears in some poll. This matters for the
-    /// records of acknowledged sends.
+    /// Returns whether every seen record appears in some poll. Polled records satisfy this
+    /// trivially, so in effect this method checks that no acknowledged send is lost.
     fn are_all_messages_delivered(&self) -> bool {
         let polled_records = || self.operations.iter().flat_map(Operation::records);
         self.seen_records
@@ -272,9 +277,10 @@ impl Logs<'_> {
             .all(|record| polled_records().any(|polled_record| polled_record == *record))
     }
 
-    /// Checks a process whose last `assign` operation rewound the logs, and which ends with three
-    /// empty polls. Returns whether it has polled past every message that was sent before that
-    /// `assign`. Returns true for any other process.
+    /// Returns whether `process` has caught up with the logs. A process must catch up if its last
+    /// assignment rewound the logs and its last three polls were empty. It must then have polled up
+    /// to every message that was sent before that assignment. For any other process, this method
+    /// returns true.
     fn has_caught_up(&self, process: usize) -> bool {
         let own_operations = Vec::from_iter(
             self.operations
@@ -340,6 +346,7 @@ pub(super) fn case(_: &str, _: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
             operations[operation].format_fields(kind, lists_empty_logs)
         }),
         verdict: Verdict::from_valid(is_valid),
+        // If no send or poll succeeded, the checker has nothing to check.
         may_be_unknown: operations
             .iter()
             .all(|operation| !operation.is_ok() || operation.assignment.is_some()),

@@ -1,9 +1,10 @@
 //! Compares the checkers with brute-force oracles on small random histories. Each oracle is a
-//! direct translation of a model's definition.
+//! direct translation of the definition of correctness into code.
 //!
-//! Every data model, such as `queue`, is run once with every consistency model and every option
-//! that it accepts. Further cases use random options, and the environment variable `ORACLE_CASES`
-//! sets their number per data model. Every case has its own seed, which is printed on failure.
+//! Each data model, such as `queue`, is tested in two stages. The first stage has one case for each
+//! supported pair of a consistency model and an option. The second stage uses random options, and
+//! its number of cases can be set with the environment variable `ORACLE_CASES`. Every case has its
+//! own seed, which is printed on failure.
 
 mod bank;
 mod eventual;
@@ -32,6 +33,7 @@ struct Span {
 }
 
 impl Span {
+    /// Returns whether this operation succeeded before `other` began.
     fn precedes(self, other: Span) -> bool {
         self.outcome == Kind::Ok && self.end < other.start
     }
@@ -41,7 +43,8 @@ impl Span {
     }
 }
 
-/// Generates the spans of up to `max_count` operations by three processes, in invocation order.
+/// Generates the spans of up to `max_count` operations, in invocation order. Three processes
+/// perform the operations.
 fn spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
     let count = rng.random_range(2..=max_count);
     let (mut spans, mut open_operations) = (Vec::<Span>::new(), [None::<usize>; 3]);
@@ -69,8 +72,9 @@ fn spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
     spans
 }
 
-/// Returns a history in EDN. The closure `fields` receives an operation's index and an entry type,
-/// and formats the `:f` and `:value` fields of that entry.
+/// Formats the spans as a history in EDN. Each span becomes two entries, an invocation and a
+/// completion. The closure `fields` receives the operation's index and the entry's kind, and
+/// returns the text of the entry's `:f` and `:value` fields.
 fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
     let mut lines = BTreeMap::new();
     for (operation, span) in spans.iter().enumerate() {
@@ -85,7 +89,8 @@ fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
     lines.into_values().collect()
 }
 
-/// Formats the fields of an entry on the object `key`, placing the key where the options expect it.
+/// Formats the fields of a history entry whose operation accesses `key`. `options.keys` determines
+/// where the key appears.
 fn format_keyed_fields(options: &Options<'_>, key: usize, f: &str, value: &str) -> String {
     match options.keys {
         Some(Keys::None) => format!(":f :{f} :value {value}"),
@@ -94,8 +99,8 @@ fn format_keyed_fields(options: &Options<'_>, key: usize, f: &str, value: &str) 
     }
 }
 
-/// Returns whether `accepts` holds for some order of the items that respects `precedes`. The items
-/// in `items[..fixed_count]` are not moved.
+/// Tries every permutation of `items` that respects `precedes`, and returns whether `accepts` holds
+/// for any of them. The first `fixed_count` items stay in place.
 fn exists_order(
     items: &mut [usize],
     fixed_count: usize,
@@ -116,8 +121,9 @@ fn exists_order(
     })
 }
 
-/// Returns whether `accepts` holds for some execution that respects `precedes`. An execution is an
-/// order of all successful operations and any subset of the indeterminate operations.
+/// Returns whether `accepts` holds for some execution that respects `precedes`. An execution is a
+/// sequence of operations. It must include every successful operation, and may include operations
+/// whose outcome is unknown.
 fn exists_execution(
     spans: &[Span],
     precedes: impl Fn(usize, usize) -> bool,
@@ -146,12 +152,13 @@ fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
 struct Case {
     text: String,
     verdict: Verdict,
-    /// Whether the checker may also return an unknown verdict for this history, as Eddy's
-    /// documentation allows in some cases.
+    /// Whether `Verdict::Unknown` is also acceptable. Eddy's documentation allows that verdict for
+    /// some histories.
     may_be_unknown: bool,
 }
 
-/// Generates a history for a model and its options, and computes the expected verdict.
+/// Generates a history for the named data model and the given options, and computes the expected
+/// verdict.
 type Oracle = fn(&str, &Options<'_>, &mut ChaCha8Rng) -> Case;
 
 fn oracle(model: &str) -> Oracle {
@@ -164,7 +171,8 @@ fn oracle(model: &str) -> Oracle {
     }
 }
 
-/// Runs generated cases through the reader and the checker.
+/// Generates cases for a data model, parses and checks each history, and asserts that the checker's
+/// verdict matches the oracle's verdict.
 fn compare_with_oracle(model: &NamedModel, default_case_count: u64) {
     let case_count = cases(default_case_count) as usize;
     let (generate, combinations) = (oracle(model.name), settings::combinations(model));
@@ -196,6 +204,7 @@ fn compare_with_oracle(model: &NamedModel, default_case_count: u64) {
         model.name,
         combinations.len()
     );
+    // The comparison is meaningful only if both verdicts are reasonably common.
     for verdict in [Verdict::Valid, Verdict::Invalid] {
         assert!(
             verdict_counts[&verdict] > case_count / 30,

@@ -1,5 +1,9 @@
-//! The oracle for linearizability, sequential consistency and serializability of objects. It tries
-//! every order of the operations. A history has at most two objects, with the keys 0 and 1.
+//! A brute-force reference checker (a test oracle) for objects such as registers and queues. It
+//! generates a small random history, and computes the expected verdict by trying every order of the
+//! operations. It covers linearizability, sequential consistency and serializability.
+//!
+//! Throughout this file, the variable `model` is the type of the objects, such as `"queue"`. It is
+//! not a consistency model. A history has at most two objects, whose keys are 0 and 1.
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -12,7 +16,8 @@ use crate::check::Verdict;
 use crate::external::models::{CasReturns, Keys, Options};
 use crate::history::Kind;
 
-/// Returns the functions of a model. A function that is listed twice is sampled twice as often.
+/// Returns the functions (`:f` values) that a type of object supports, or `None` if this oracle
+/// does not cover the type. A function that is listed twice is sampled twice as often.
 pub(super) fn functions(model: &str) -> Option<&'static [&'static str]> {
     Some(match model {
         "register" => &["write", "write", "read", "read", "cas"],
@@ -28,19 +33,23 @@ pub(super) fn functions(model: &str) -> Option<&'static [&'static str]> {
     })
 }
 
-/// An operation, or one atomic step of it. A drain is several dequeues with the same span.
+/// A whole operation, or one atomic step of an operation. Most operations are a single step, but a
+/// `drain` is split into one step per dequeue.
 #[derive(Clone)]
 pub(super) struct Step {
+    /// The process, time interval and outcome of the operation.
     pub span: Span,
     pub f: &'static str,
     pub key: usize,
     /// `[from, to]` for a compare-and-set. For other functions, both elements hold the argument.
     pub argument: [i64; 2],
-    /// The result, in which the empty list represents `nil`. `None` matches any result.
+    /// The result that the client saw. An empty list represents `nil`. `None` means that any result
+    /// is allowed.
     pub result: Option<Vec<i64>>,
 }
 
-/// Returns every possible next state and result of a step. Every state is a list of numbers.
+/// Returns every `(next state, result)` pair that `step` can produce from `state`. For every type
+/// of object, a state is represented as a list of numbers.
 fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
     let [value, to] = step.argument;
     let transition_to = |state: Vec<i64>| vec![(state, Vec::new())];
@@ -72,8 +81,8 @@ fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
     }
 }
 
-/// Returns whether the steps can produce their results in this order, starting from `states`, the
-/// states of the two objects.
+/// Returns whether running `steps` in the given order can produce their recorded results. `states`
+/// holds the starting state of each of the two objects.
 fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
     let Some((step, rest)) = steps.split_first() else {
         return true;
@@ -90,7 +99,7 @@ fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
         })
 }
 
-/// A model with its options.
+/// A type of object, together with the checker's options.
 struct ConfiguredModel<'a> {
     model: &'a str,
     options: &'a Options<'a>,
@@ -103,8 +112,9 @@ impl ConfiguredModel<'_> {
         self.model.ends_with("register")
     }
 
-    /// Returns whether a compare-and-set returns the register's value instead of reporting a failed
-    /// comparison.
+    /// Returns whether a compare-and-set always completes with a value of the register, even if the
+    /// comparison fails. With `CasReturns::Found`, this is the value before the operation. With
+    /// `CasReturns::Left`, it is the value afterward.
     fn cas_returns_values(&self) -> bool {
         matches!(
             self.options.cas_returns,
@@ -112,8 +122,8 @@ impl ConfiguredModel<'_> {
         )
     }
 
-    /// Generates the operations of a faulty server. They take effect in an order that may violate
-    /// real time, and some effects are lost.
+    /// Generates random operations, with the results that a faulty server would return. The server
+    /// may apply the operations out of real-time order, and it loses some updates.
     fn generate(&self, has_unique_values: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
         let spans = spans(rng, if self.model.ends_with("queue") { 4 } else { 5 });
         let has_keys = self.options.keys != Some(Keys::None) && rng.random_bool(0.5);
@@ -198,7 +208,8 @@ impl ConfiguredModel<'_> {
         }
     }
 
-    /// Returns the atomic steps of an operation, with the results that its client saw.
+    /// Splits an operation into atomic steps. Each step keeps only as much of the result as the
+    /// client could observe.
     fn steps(&self, operation: &Step) -> Vec<Step> {
         let mut step = operation.clone();
         let [from, to] = step.argument;
@@ -218,6 +229,8 @@ impl ConfiguredModel<'_> {
                 };
                 return results.map(dequeue).collect();
             }
+            // If the returned value shows that the comparison failed, the operation was only a
+            // read.
             ("cas", Some(previous_value), Some(CasReturns::Found)) if previous_value != [from] => {
                 step.f = "read"
             }
@@ -234,13 +247,14 @@ impl ConfiguredModel<'_> {
             _ => {}
         }
         if self.is_register() && !self.options.strict_nil {
+            // Without `strict_nil`, a read of `nil` is legal in every state.
             step.result.take_if(|read| read.is_empty());
         }
         vec![step]
     }
 
-    /// Returns whether the steps can run in an order that respects `precedes` and the order within
-    /// each operation.
+    /// Returns whether some order of the steps produces their recorded results. The order must
+    /// respect `precedes`, and must keep the steps of each operation in sequence.
     fn has_order(&self, steps: &[Step], precedes: fn(Span, Span) -> bool) -> bool {
         let spans: Vec<Span> = steps.iter().map(|step| step.span).collect();
         let states = [self.initial_state.clone(), self.initial_state.clone()];
@@ -257,7 +271,7 @@ impl ConfiguredModel<'_> {
         )
     }
 
-    /// Returns the operations on registers as transactions.
+    /// Converts each register operation to a transaction.
     fn transactions(&self, steps: &[Step]) -> TxnHistory {
         let transaction = |step: &Step| {
             let access = |is_read, value: &[i64]| transactions::Step {
@@ -302,11 +316,12 @@ impl ConfiguredModel<'_> {
     }
 }
 
-/// A constraint on the order of operations. If some legal order satisfies the constraint, the
-/// consistency model holds.
+/// The constraint that a consistency model puts on the order of operations. The consistency model
+/// holds if some order satisfies the constraint and produces the recorded results.
 struct OrderConstraint {
     precedes: fn(Span, Span) -> bool,
-    /// Whether the converse is also true: without such an order, the consistency model is violated.
+    /// Whether the constraint is *exact*: the consistency model is violated whenever no such order
+    /// exists.
     is_exact: bool,
 }
 
@@ -341,6 +356,7 @@ impl OrderConstraint {
     }
 }
 
+/// Generates a random history and computes its expected verdict.
 pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let initial = options.initial.as_int();
     let configured_model = ConfiguredModel {
@@ -352,8 +368,8 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     if names.is_empty() {
         names.push("linearizable");
     }
-    // Under consistency models without an exact order constraint, registers are checked as
-    // transactions. That check requires unique values.
+    // If a consistency model's constraint is not exact, register operations are checked as
+    // transactions instead. That check requires every written value to be unique.
     let is_checked_as_transactions = configured_model.is_register()
         && names
             .iter()
@@ -368,6 +384,7 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     let is_indeterminate =
         |f| (steps.iter()).any(|step| step.f == f && step.span.outcome == Kind::Info);
     let is_eventual = names.contains(&"eventual");
+    // The checker may return an unknown verdict if the history has too few reads of an object.
     let is_untested = |step: &Step| match model {
         "set" => !eventual::is_set_tested(&steps, step.key, is_eventual),
         "counter" => is_eventual && eventual::final_reads(&steps, step.key).next().is_none(),

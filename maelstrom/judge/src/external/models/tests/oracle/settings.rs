@@ -1,5 +1,7 @@
-//! The combinations of consistency models and options that `eddy check` accepts for a data model,
-//! such as `register` or `queue`.
+//! Generates option combinations for testing `eddy check`.
+//!
+//! Two kinds of model appear here. A *data model* (`NamedModel`) is a type such as `register` or
+//! `queue`. A *consistency model*, such as `linearizable`, is one of the options.
 
 use std::sync::LazyLock;
 
@@ -11,14 +13,15 @@ use crate::edn::Value;
 use crate::external::models::consistency::unsupported_option_error;
 use crate::external::models::{CasReturns, Checker, Keys, NamedModel, Options, consistency_names};
 
-/// The value that `--initial` sets. No client writes it.
+/// The value that these tests pass to `--initial`. No client writes this value.
 pub(super) const INITIAL_VALUE: i64 = 9;
 
 /// Sets one option.
 type Setter = fn(&NamedModel, &mut Options<'static>);
 
-/// One setter for each value of each option that can change a verdict. If [`Options`] gains a
-/// field, [`describe`] fails to compile, as a reminder to extend this list.
+/// The setters for all options that can change a verdict. An option has one setter for each value
+/// to test. If [`Options`] gains a field, [`describe`] fails to compile, as a reminder to extend
+/// this list.
 const OPTION_SETTERS: [Setter; 13] = [
     |model, options| {
         options.initial = match model.name {
@@ -40,12 +43,13 @@ const OPTION_SETTERS: [Setter; 13] = [
     |_, options| options.numbers_as_text = true,
 ];
 
-/// The consistency models for which non-transactional objects have a dedicated checker.
+/// The consistency models that have a dedicated checker for non-transactional data models.
 const OBJECT_CONSISTENCY_MODELS: [&str; 4] =
     ["linearizable", "sequential", "serializable", "eventual"];
 
 static CONSISTENCY_NAMES: LazyLock<Vec<&str>> = LazyLock::new(consistency_names);
 
+/// Formats the options for the message of a failing test.
 pub(super) fn describe(options: &Options<'_>) -> String {
     let Options {
         consistency,
@@ -58,8 +62,8 @@ pub(super) fn describe(options: &Options<'_>) -> String {
         cas_returns,
         numbers_as_text,
         verdicts_only,
-        // `--strict` has no setter. It only turns verdicts into unknown, and the tests in module
-        // `forms` cover it.
+        // `--strict` has no setter, because it can only change a verdict to `unknown`. The tests in
+        // module `forms` cover it.
         strict: _,
         on_key: _,
         on_search: _,
@@ -70,8 +74,9 @@ pub(super) fn describe(options: &Options<'_>) -> String {
     )
 }
 
-/// Returns the option sets to test. Each consistency model, including the default, appears once
-/// with each supported option, and once with no other option.
+/// Returns the option combinations to test for a data model. Each consistency model, including the
+/// default, is tested alone and then with each setter. Combinations that the data model does not
+/// support are left out.
 pub(super) fn combinations(model: &NamedModel) -> Vec<Options<'static>> {
     let mut combinations = Vec::new();
     for name in CONSISTENCY_NAMES.iter().map(Some).chain([None]) {
@@ -90,8 +95,8 @@ pub(super) fn combinations(model: &NamedModel) -> Vec<Options<'static>> {
     combinations
 }
 
-/// Samples up to two consistency models and any number of options, keeping those that the data
-/// model `model` accepts.
+/// Returns a random combination of up to two consistency models and any number of other options.
+/// Any choice that the data model does not support is skipped.
 pub(super) fn sample(model: &NamedModel, rng: &mut ChaCha8Rng) -> Options<'static> {
     let mut options = Options::default();
     let mut apply_if_supported = |change: &dyn Fn(&mut Options<'static>)| {
@@ -101,6 +106,7 @@ pub(super) fn sample(model: &NamedModel, rng: &mut ChaCha8Rng) -> Options<'stati
             options = changed_options;
         }
     };
+    // Add a first consistency model with probability 0.9, and a second with probability 0.1.
     for probability in [0.9, 0.1] {
         let uses_object_consistency =
             matches!(model.checker, Checker::Objects(..)) && rng.random_bool(0.7);

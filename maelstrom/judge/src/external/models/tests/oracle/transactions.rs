@@ -1,5 +1,5 @@
-//! The oracle for transactional consistency models. It checks their definitions against every
-//! commit order.
+//! A brute-force reference checker (an *oracle*) for transactional consistency models. It tries
+//! every commit order, and tests each order against the definition of a model.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +14,8 @@ use crate::edn::Value;
 use crate::external::models::Options;
 use crate::history::Kind;
 
-/// A micro-operation of a transaction: a read or a write. A register's value is a list of at most
-/// one element, and the initial value is the empty list.
+/// One read or write within a transaction. Values are always represented as lists. A register's
+/// value is a list of at most one element, and the initial value is the empty list.
 #[derive(Clone, Debug)]
 pub(super) struct Step {
     pub is_read: bool,
@@ -28,20 +28,23 @@ pub(super) struct TxnHistory {
     pub is_list: bool,
     /// The process, time interval and outcome of each transaction.
     pub spans: Vec<Span>,
+    /// The steps of each transaction.
     pub steps: Vec<Vec<Step>>,
 }
 
-/// A read that observes the writes of the first `version_count` transactions that write its key, in
-/// commit order. `txn` and `step` are the indices of the reading transaction and of the read within
-/// it.
+/// A read, and the version of its key that it observed.
 struct Read {
+    /// The index of the reading transaction.
     txn: usize,
+    /// The index of the read within its transaction.
     step: usize,
     key: usize,
+    /// The read reflects the first `version_count` writers of the key, in commit order.
     version_count: usize,
 }
 
-/// A relation between transactions. Bit `b` of row `a` is set if `a` relates to `b`.
+/// A binary relation on up to eight transactions, stored as a bit matrix. Bit `b` of row `a` is set
+/// if the relation contains the pair `(a, b)`.
 #[derive(Clone, Copy, Default, PartialEq)]
 struct Relation([u8; 8]);
 
@@ -77,6 +80,8 @@ impl Relation {
     }
 
     fn transitive_closure(self) -> Relation {
+        // Each round doubles the length of the paths covered, so three rounds suffice for eight
+        // transactions.
         (0..3).fold(self, |relation, _| relation.optionally_compose(relation))
     }
 
@@ -108,8 +113,8 @@ impl TxnHistory {
             .collect()
     }
 
-    /// Returns the value of a key after the writes of `writers`, followed by the values in
-    /// `own_writes`.
+    /// Returns the value that a key has after two groups of writes: first those of the transactions
+    /// in `writers`, and then the values in `own_writes`.
     fn value(&self, writers: &[usize], key: usize, own_writes: &[usize]) -> Vec<usize> {
         let written_values = writers
             .iter()
@@ -122,6 +127,8 @@ impl TxnHistory {
         }
     }
 
+    /// Returns the reads of all successful transactions, as
+    /// `(transaction index, step index, step)`.
     fn reads(&self) -> impl Iterator<Item = (usize, usize, &Step)> {
         let ok_txns = (0..self.spans.len()).filter(|txn| self.spans[*txn].outcome == Kind::Ok);
         ok_txns
@@ -134,8 +141,8 @@ impl TxnHistory {
             .filter(|(.., step)| step.is_read)
     }
 
-    /// Matches each read with a version of its key that was committed earlier in `order`. Returns
-    /// `None` if some read has no match.
+    /// Finds the version that each read observed. A read may observe only transactions that precede
+    /// its own transaction in `order`. Returns `None` if some read matches no such version.
     fn committed_reads(&self, order: &[usize]) -> Option<Vec<Read>> {
         let mut reads = Vec::new();
         for (txn, step, &Step { key, ref value, .. }) in self.reads() {
@@ -144,8 +151,8 @@ impl TxnHistory {
                 key,
             );
             let own_writes = self.written_values(txn, key, step);
-            // If the transaction has already written the key, its write came after all earlier
-            // versions, so the read must include them all.
+            // If the transaction has already written the key, that write follows all earlier
+            // versions. The read must then reflect all of those versions.
             let min_versions = if own_writes.is_empty() {
                 0
             } else {
@@ -153,6 +160,8 @@ impl TxnHistory {
             };
             let version_count = (min_versions..=earlier.len())
                 .find(|n| self.value(&earlier[..*n], key, &own_writes) == *value)?;
+            // If a transaction reads a register that it has already written, the read observes no
+            // other transaction.
             if self.is_list || own_writes.is_empty() {
                 reads.push(Read {
                     txn,
@@ -165,7 +174,8 @@ impl TxnHistory {
         Some(reads)
     }
 
-    /// Checks read uncommitted: the writes of committed transactions must be consistent with one order.
+    /// Checks the `read-uncommitted` model. If reads show that one committed write preceded
+    /// another, `order` must agree.
     fn has_no_dirty_write(&self, order: &[usize]) -> bool {
         let position = |txn: usize| order.iter().position(|candidate| *candidate == txn);
         self.reads().all(|(txn, step, read)| {
@@ -192,11 +202,15 @@ impl TxnHistory {
                 return false;
             }
             if self.is_list {
+                // A list must have no duplicates, and its committed elements must be a prefix of
+                // the final list.
                 return BTreeSet::from_iter(&read.value).len() == read.value.len()
                     && self
                         .value(order, read.key, &[])
                         .starts_with(&committed_values);
             }
+            // If a transaction first reads another transaction's last write to a register, and then
+            // overwrites it, the other transaction must commit first.
             let is_first_access = self.steps[txn][..step]
                 .iter()
                 .all(|earlier_step| earlier_step.key != read.key);
@@ -212,6 +226,7 @@ impl TxnHistory {
         let name = canonical_name(name);
         exists_execution(
             &self.spans,
+            // No precedence constraints apply here, because `satisfies` checks them.
             |_, _| false,
             |order| self.satisfies(name, order),
         )
@@ -240,6 +255,7 @@ impl TxnHistory {
         let Some(reads) = self.committed_reads(order) else {
             return false;
         };
+        // A history has at most three keys.
         let writers = [0, 1, 2].map(|key| self.writers(order, key));
         let missed_writers = |read: &Read| writers[read.key][read.version_count..].to_vec();
         let observes = |read: &Read, txn: usize| {
@@ -250,8 +266,8 @@ impl TxnHistory {
             order.iter().find(|txn| [a, b].contains(txn)) == Some(&a)
         });
         // As in the literature, `wr`, `ww` and `rw` are the write-read, write-write and read-write
-        // dependencies, and `so` is the session order. `wr_until` and `ww_until` return only the
-        // dependencies that arise from the first `step_count` steps of each transaction.
+        // dependencies, and `so` is the session order. `wr_until` and `ww_until` consider only the
+        // first `step_count` steps of the dependent transaction.
         let wr_until = |step_count: usize| {
             Relation::from_predicate(order, |a, b| {
                 reads
@@ -271,13 +287,15 @@ impl TxnHistory {
                 .iter()
                 .any(|read| read.txn == a && missed_writers(read).contains(&b))
         });
-        // Whether a read sees every writer that the relation `visible` relates to its transaction.
+        // A pair `(a, b)` in `visible` means that transaction `b` must see the writes of
+        // transaction `a`. `read_sees` returns whether one read meets this requirement.
         let read_sees = |read: &Read, visible: Relation| {
             missed_writers(read)
                 .iter()
                 .all(|writer| !visible.contains(*writer, read.txn))
         };
         let all_reads_see = |visible: Relation| reads.iter().all(|read| read_sees(read, visible));
+        // Like `all_reads_see`, but the relation depends on the step index of the read.
         let each_read_sees = |visible: &dyn Fn(usize) -> Relation| {
             reads.iter().all(|read| read_sees(read, visible(read.step)))
         };
@@ -342,7 +360,8 @@ impl TxnHistory {
         }
     }
 
-    /// Generates transactions that read from stale, partial snapshots, and sometimes return a wrong value.
+    /// Generates a random history. Its transactions read from snapshots that may be stale or
+    /// incomplete, and a read occasionally returns a wrong value.
     fn generate(is_list: bool, rng: &mut ChaCha8Rng) -> TxnHistory {
         let spans = spans(rng, 5);
         let (count, keys) = (spans.len(), rng.random_range(1..=3));
@@ -413,8 +432,8 @@ impl TxnHistory {
     }
 }
 
-/// Resolves an alias to the name that the oracle uses. This relies on `model_names` listing each
-/// alias after its canonical name.
+/// Returns the name that the oracle uses for a consistency model, which may have aliases.
+/// `model_names` must list each alias after its canonical name.
 pub(super) fn canonical_name(name: &str) -> &'static str {
     let is_alias = |name: &str| {
         name.contains("PL-")
@@ -439,6 +458,8 @@ pub(super) fn canonical_name(name: &str) -> &'static str {
     }
 }
 
+/// Generates a test case: a random history and its expected verdict. `model` is the data model,
+/// either `list-append` or `rw-register`.
 pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let txns = TxnHistory::generate(model == "list-append", rng);
     let verdict = |name: &str| match name {

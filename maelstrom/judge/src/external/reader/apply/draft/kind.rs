@@ -1,13 +1,14 @@
-//! Determines the type (`Kind`) of a history entry: `invoke`, `ok`, `fail` or `info`.
+//! Determines the type of a history entry in an imported file: `invoke`, `ok`, `fail` or `info`.
+//! The code calls this type the entry's `Kind`.
 
 use super::{DraftEntry, Field, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
 impl DraftEntry {
-    /// Removes the type field, and returns the type of the entry, or `None` if no field gives a
-    /// type. Module [`outcome`](super::super::outcome) may later change `ok` to `fail` or `info`,
-    /// according to the status fields.
+    /// Removes the entry's type field and returns the entry's type. Returns `None` if no field
+    /// indicates a type. Module [`outcome`](super::super::outcome) may later change `ok` to `fail`
+    /// or `info`, depending on the entry's status.
     pub(super) fn take_kind(
         &mut self,
         transcript: &mut Transcript,
@@ -17,8 +18,9 @@ impl DraftEntry {
             self.take_field(Field::Kind),
         );
         let entry_kind = match transcript.lookup_kind(cell) {
-            // `ok` may only mean that the operation returned. A second type field may then say
-            // `fail` or `info`, which takes precedence.
+            // In some files, `ok` means merely that the operation returned. A second type field may
+            // then say `fail` or `info`. That field takes precedence, because `Kind` sorts both
+            // values after `ok`.
             Some(Kind::Ok) => self
                 .kind_from_other_type_fields(transcript)
                 .max(Some(Kind::Ok)),
@@ -38,8 +40,8 @@ impl DraftEntry {
         Ok(entry_kind)
     }
 
-    /// Returns the type that the remaining type fields specify. An entry can have several, such as
-    /// `event` and `state`.
+    /// Returns the type that the remaining type fields specify. An entry can have several type
+    /// fields, for example one named `event` and one named `state`.
     fn kind_from_other_type_fields(&self, transcript: &mut Transcript) -> Option<Kind> {
         let fields = self.fields.iter();
         let type_fields = fields.filter(|(resolved_field, cell)| {
@@ -50,12 +52,13 @@ impl DraftEntry {
             .max()
     }
 
-    /// Derives the type from a status or a success flag. An entry with either field is a
-    /// completion, unless the status means "invoked".
+    /// Derives the type from the entry's status field or success flag. If the status means
+    /// "invoked", the entry is an invocation. Any other entry with one of these fields is a
+    /// completion, and gets the type `ok` for now.
     fn kind_from_status(&self, transcript: &mut Transcript) -> Option<Kind> {
         let status = self.get(Field::Status);
-        // Some files mark an invocation with 0. But if the entry has a start time, a status of 0 is
-        // a status code.
+        // Some files use the status 0 to mark an invocation. But if the entry has a start time, a
+        // numeric status is the operation's result code instead.
         let is_code =
             transcript.cells.as_name(status).is_none() && !self.get(Field::Start).is_absent();
         match transcript.lookup_kind(status) {
@@ -67,7 +70,8 @@ impl DraftEntry {
 }
 
 impl Transcript {
-    /// Returns the entry type that a field's value denotes. The results are cached.
+    /// Returns the entry type that a field's value denotes. `cell` is a handle to that value. The
+    /// results are cached.
     fn lookup_kind(&mut self, cell: Cell) -> Option<Kind> {
         if let Some((_, kind)) = self
             .kind_cache

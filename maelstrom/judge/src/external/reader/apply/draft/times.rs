@@ -1,14 +1,18 @@
-//! Reads the times of an entry. An invocation or a completion has one timestamp. A *single-entry
-//! operation* records a whole operation in one entry, and has both a start time and an end time.
+//! Reads the times of an *entry*, which is one record of a history file.
+//!
+//! Usually an entry is an invocation or a completion, and has one timestamp. A *single-entry
+//! operation* instead records a whole operation in one entry, with a start time and an end time.
+//! The entries that have been read are collected in a `Transcript`.
 
 use super::{DraftEntry, Field, ResolvedField, Timestamp, Transcript};
 use crate::external::reader::time::RawTime;
 use crate::history::Kind;
 
 impl DraftEntry {
-    /// Returns whether the entry is a single-entry operation. `has_invocations` is true if the file
-    /// also has separate invocation entries. In such a file, an entry with a `time` field is never
-    /// a single-entry operation, even if it has a start or an end field.
+    /// Returns whether the entry is a single-entry operation.
+    ///
+    /// `has_invocations` is true if the file has separate entries for invocations. In such a file,
+    /// an entry counts as a single-entry operation only if it has a start field and no time field.
     pub(super) fn is_single_entry_operation(
         &self,
         kind: Option<Kind>,
@@ -24,8 +28,8 @@ impl DraftEntry {
         }
     }
 
-    /// If the entry has no time field, uses the start as the time of an invocation, and the end as
-    /// the time of a completion.
+    /// If the entry has no time field, treats another field as the time field: the start field for
+    /// an invocation, or the end field for a completion.
     pub(super) fn use_start_or_end_as_time(&mut self, kind: Option<Kind>) {
         let field = if kind == Some(Kind::Invoke) {
             Field::Start
@@ -42,6 +46,8 @@ impl DraftEntry {
         &mut self,
         transcript: &mut Transcript,
     ) -> Result<Timestamp, String> {
+        // Remember the name of the time field. Names are interned IDs, and an absent field has ID
+        // 0, so `max` keeps an absent field from erasing the name.
         transcript.time_field_name = transcript
             .time_field_name
             .max(self.resolved_field(Field::Time).name);
@@ -51,13 +57,15 @@ impl DraftEntry {
         }))
     }
 
-    /// Removes and returns the start time and, if present, the end time of a single-entry
-    /// operation.
+    /// Removes and returns the start time and the end time of a single-entry operation. The end
+    /// time is `None` if it is missing.
     pub(super) fn take_interval(
         &mut self,
         transcript: &mut Transcript,
     ) -> Result<(Timestamp, Option<Timestamp>), String> {
         let has = |field| !self.get(field).is_absent();
+        // If the entry has no duration field, its time field stands in for a missing start or end
+        // field.
         let (start, end) = match (has(Field::Start), has(Field::End), has(Field::Duration)) {
             (false, _, false) => (Field::Time, Field::End),
             (true, false, false) => (Field::Start, Field::Time),
@@ -67,6 +75,7 @@ impl DraftEntry {
             self.take_raw_time(start, transcript)?,
             self.take_raw_time(end, transcript)?,
         );
+        // Compute a missing start or end time from the duration.
         if start.is_none() || end.is_none() {
             let name = self.resolved_field(Field::Duration).name;
             if let Some(duration) = self.take_raw_time(Field::Duration, transcript)? {
@@ -87,6 +96,7 @@ impl DraftEntry {
         }
         let start =
             start.ok_or("an entry for a whole operation needs the time at which it began")?;
+        // Some files mark an unfinished operation with a placeholder end time, such as 0 or -1.
         let end = end.filter(|end| !end.is_missing_end_placeholder(start));
         let (start_time, end_time) = (
             transcript.time_normalizer.make_timestamp(start),
