@@ -1,9 +1,10 @@
-//! The simulator behind the book, the website that presents the lessons. It takes a request ([`RunRequest`]), runs a
-//! challenge's cluster in virtual time, and returns a response ([`RunResponse`]).
+//! The simulator that runs the book's examples. The *book* is the website that presents the lessons. The simulator
+//! takes a [`RunRequest`], runs a challenge's cluster in virtual time, and returns a [`RunResponse`].
 //!
-//! A request can include *commands*, which inject a fault or a client request at a given time. A simulated run is fully
-//! determined by its request, so a web page of the book does not need to keep a cluster running. To inject a command,
-//! the page adds a line to the request and reruns the simulation. Everything before the command's time stays the same.
+//! A `RunRequest` can include *commands*, one per line. Each command injects a fault or a client operation at a given
+//! time. The request fully determines the run, so a web page does not need to keep a cluster running. To inject a
+//! fault, the page appends a command to the request and reruns the simulation. Up to the time of that command, the new
+//! run is identical to the old run.
 //!
 //! ```
 //! let request = book::RunRequest {
@@ -25,8 +26,8 @@
 //! # Reading order
 //!
 //! Start with `request.rs` and `response.rs`, which define the request and the response. `catalog/` lists the
-//! challenges and their steps (the successive implementations in a lesson). `own/` runs nodes that the reader has
-//! written. `pictures/` generates the pictures and numbers in the lessons.
+//! challenges and their steps (the successive implementations in a lesson). `own/` runs the reader's own node programs.
+//! `pictures/` generates the pictures and numbers in the lessons.
 
 pub mod catalog;
 mod compat;
@@ -36,6 +37,7 @@ pub mod pictures;
 mod request;
 mod response;
 
+// Earlier releases exported these names, so they remain as deprecated aliases.
 #[expect(deprecated, reason = "released names")]
 pub use compat::{Answer, Figure, Question, Story, answer};
 pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};

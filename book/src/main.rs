@@ -36,9 +36,11 @@ fn main() -> ExitCode {
     }
 }
 
-/// Handles one line of input, which is one turn in the page's [`Conversation`] with the simulator. A web page cannot
-/// let a program block on input, so it waits for [`main`] to return, and then calls this function by name for each
-/// line.
+/// Reads one line of input and writes the response. That is one turn in a web page's [`Conversation`] with the
+/// simulator.
+///
+/// In a browser, a program cannot block on input. The page therefore lets [`main`] return, and then calls this exported
+/// function once per line.
 #[cfg(target_family = "wasm")]
 #[expect(unsafe_code, reason = "a page finds the function by its name")]
 #[unsafe(no_mangle)]
@@ -63,7 +65,7 @@ fn handle_requests() -> io::Result<()> {
         if line.trim().is_empty() {
             continue;
         }
-        // A node may panic, which must not affect later requests.
+        // Catch panics, so that a node that panics during one request does not affect later requests.
         let response = catch_unwind(AssertUnwindSafe(|| conversation.handle_line(&line)));
         let response = response.unwrap_or_else(|_| {
             json!({ "error": "the simulation panicked; its message is on standard error" })

@@ -1,4 +1,4 @@
-//! The two network models that a run can use.
+//! The two network models that a simulated run can use.
 
 use eddy_bench::steering::Schedule;
 use serde::Deserialize;
@@ -7,17 +7,18 @@ use serde::Deserialize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Network {
-    /// Maelstrom's model, which the official tests use. A node receives one message at a time, so an in-flight message
-    /// delays all later messages to that node, including client requests.
+    /// Maelstrom's model, which the official tests use. Each node receives its messages one at a time, from a single
+    /// queue. A message that is still in flight therefore delays all later messages to the same node, including client
+    /// requests.
     Maelstrom,
-    /// Each message arrives after its own latency, and a command in the run's schedule (its list of timed commands) can
-    /// hold, drop or deliver a single message.
+    /// Each message arrives after its own latency, independently of other messages. The run's *schedule* (a list of
+    /// timed commands) can hold, drop or deliver individual messages.
     Independent,
 }
 
 impl Network {
-    /// Returns the schedule for a run on this network. Fails if this is the `Maelstrom` model and a command requires
-    /// the `Independent` model.
+    /// Configures `schedule` to use this network model. Fails if `self` is `Maelstrom` but one of the schedule's
+    /// commands requires `Independent`.
     pub fn adapt_schedule(self, schedule: Schedule) -> Result<Schedule, String> {
         match self {
             Network::Maelstrom => schedule

@@ -1,4 +1,5 @@
-//! The request for a simulated run, with its validation and defaults.
+//! Defines the request with which the interactive book starts a simulated run. Validates the request and fills in its
+//! defaults.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::catalog::{self, Challenge, Setting, Step};
 use crate::network::Network;
 
-/// The maximum number of nodes. A larger run would keep the reader waiting too long.
+/// The maximum number of nodes. A larger run would keep the book's reader waiting too long.
 const MAX_NODES: usize = 50;
 
 /// The maximum rate, in operations per second.
@@ -20,14 +21,15 @@ const MAX_RATE: f64 = 1000.0;
 /// The maximum latency, in milliseconds.
 const MAX_LATENCY_MS: u64 = 10_000;
 
-/// The maximum duration of the main phase, during which clients send requests, in seconds.
+/// The maximum duration of the main phase, in seconds. The main phase is the part of a run in which clients send
+/// requests.
 const MAX_SECONDS: u64 = 120;
 
 /// The maximum number of client threads.
 const MAX_CLIENTS: usize = 1000;
 
-/// A request for a simulated run. Omitted fields take the defaults that the [`catalog`] lists for the challenge and
-/// step.
+/// A request for a simulated run. An omitted field takes its default from the [`catalog`], which has defaults for each
+/// challenge and lesson step.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunRequest {
@@ -42,8 +44,8 @@ pub struct RunRequest {
     /// The number of nodes.
     #[serde(default)]
     pub nodes: Option<usize>,
-    /// The total request rate of all clients, in operations per second. If it is 0, requests come only from `commands`
-    /// and from the `adversary` fault, which sends requests of its own.
+    /// The total request rate of all clients, in operations per second. At rate 0, no random requests are generated,
+    /// but `commands` and the `adversary` fault can still send requests.
     #[serde(default)]
     pub rate: Option<f64>,
     /// The one-way latency between nodes, in milliseconds.
@@ -52,27 +54,28 @@ pub struct RunRequest {
     /// The duration of the main phase, in seconds.
     #[serde(default)]
     pub seconds: Option<u64>,
-    /// Timed commands, such as killing a node or sending a client request, as lines of a
-    /// [schedule](eddy_bench::steering).
+    /// A [schedule](eddy_bench::steering) with one timed command per line. For example, a command can kill a node or
+    /// send a client request.
     #[serde(default)]
     pub commands: String,
-    /// Randomly timed faults, named as in `eddy test --nemesis`, such as `partition`.
+    /// The faults to inject at random times, such as `partition`. The names are the same as for `eddy test --nemesis`.
     #[serde(default)]
     pub faults: Vec<String>,
     /// The number of client threads. The workload determines the default.
     #[serde(default)]
     pub concurrency: Option<usize>,
-    /// The fraction of operations that must succeed: `total` for all of them, or a number from 0 to 1.
+    /// The fraction of operations that must succeed: either a number from 0 to 1, or the word `total`, which means all
+    /// operations.
     #[serde(default)]
     pub availability: Option<String>,
     /// Workload options, such as `consistency-models`.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// Whether the caller executes its own nodes, through a [`Conversation`](crate::Conversation). If so, `step` only
-    /// supplies defaults for the other fields.
+    /// Whether the caller supplies the node implementation and runs it through a [`Conversation`](crate::Conversation).
+    /// In that case, `step` only determines the defaults of the other fields.
     #[serde(default)]
     pub own: bool,
-    /// Whether to omit the recording of the run's messages and states from the response.
+    /// Whether the response should omit the recorded messages and node states.
     #[serde(default)]
     pub brief: bool,
 }
@@ -82,6 +85,7 @@ pub(crate) struct Resolved {
     pub challenge: Challenge,
     pub step: Step,
     pub seed: u64,
+    /// The number of nodes, the request rate, the latency and the duration.
     pub setting: Setting,
     pub commands: Schedule,
     pub faults: Vec<String>,
@@ -90,12 +94,14 @@ pub(crate) struct Resolved {
     /// The workload's options that differ from their defaults.
     pub options: Vec<(String, String)>,
     pub brief: bool,
-    /// The operations and faults to keep, if this request replays a run that the shrinker has minimized.
+    /// The *shrinker* minimizes a failing run by removing operations and faults. A *reduction* lists the operations and
+    /// faults that remain. This field is set only if the request replays a minimized run.
     pub reduction: Option<Reduction>,
 }
 
 impl Resolved {
-    /// Sets `reduction` from `token`, the text form in which the shrinker prints a reduction.
+    /// Parses `token` and stores the result in `reduction`. A token is a reduction in text form, as printed by the
+    /// shrinker.
     pub fn with_shrink_token(self, token: Option<&str>) -> Result<Resolved, String> {
         let reduction = token.map(str::parse).transpose();
         Ok(Resolved {
@@ -161,7 +167,8 @@ impl RunRequest {
         })
     }
 
-    /// Returns the challenge's workload options, followed by the request's.
+    /// Validates the request's workload options. Returns the challenge's default options, followed by the request's
+    /// options.
     fn workload_options(&self, challenge: &Challenge) -> Result<Vec<(String, String)>, String> {
         let specs = challenge.workload.options();
         for (name, value) in &self.options {

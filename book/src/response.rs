@@ -1,5 +1,5 @@
-//! Simulates a requested run and builds the response: a recording for playback, the checker's verdict, and the metrics
-//! that lessons quote.
+//! Simulates the run that a request describes, and builds the response. The response contains a recording for playback,
+//! the checker's verdict, and the metrics that are quoted in the book's lessons.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -38,21 +38,22 @@ pub struct RunResponse {
     pub setting: Setting,
     /// `valid`, `invalid` or `unknown`.
     pub verdict: &'static str,
-    /// The reason why the run was aborted or is not valid, or `None` if there is nothing to explain.
+    /// A short text that says why the run was aborted, or why its verdict is not `valid`. It is `None` if there is
+    /// nothing to explain.
     pub explanation: Option<String>,
     /// A step-by-step account of the first anomaly, in more detail than `explanation`. It is `None` if there is no
-    /// anomaly, or if the run recorded too little data to explain it.
+    /// anomaly, or if the run recorded too little data for such an account.
     pub story: Option<AnomalyExplanation>,
     /// The run's metrics.
     pub figures: Vec<Metric>,
-    /// The recording, in the format that Eddy's web player reads, without message bodies. It is `null` if the request
-    /// sets `brief`.
+    /// The recording of the run, in the format of Eddy's web player. The message bodies are stored separately, in
+    /// `bodies`. This field is `null` if the request sets `brief`.
     pub run: Json,
     /// The bodies of the recording's messages. The list is empty if the request sets `brief`.
     pub bodies: Vec<String>,
 }
 
-/// The explanation of an anomaly.
+/// A step-by-step explanation of an anomaly.
 #[derive(Debug, Serialize)]
 pub struct AnomalyExplanation {
     /// The name of the anomaly, such as `lost`.
@@ -61,9 +62,9 @@ pub struct AnomalyExplanation {
     pub headline: String,
     /// The events that led to the anomaly, in chronological order.
     pub events: Vec<Event>,
-    /// A diagram of the events for wide screens, as SVG without a style sheet.
+    /// An SVG diagram of the events, laid out for wide screens. It has no style sheet.
     pub wide: String,
-    /// The same diagram for narrow screens, such as phones.
+    /// The same diagram, laid out for narrow screens such as phones.
     pub narrow: String,
 }
 
@@ -79,27 +80,31 @@ pub struct Event {
 /// A metric of a run.
 #[derive(Debug, Serialize)]
 pub struct Metric {
-    /// The metric's name, such as `messages-per-op` or `stable-latency-median-ms`. The unit, if any, is the suffix.
+    /// The metric's name, such as `messages-per-op` or `stable-latency-median-ms`. If the metric has a unit, the name
+    /// ends with that unit.
     pub name: String,
     /// The measured value.
     pub value: f64,
 }
 
-/// Simulates the requested run. Messages do not queue behind each other, so the request's commands can hold, drop or
-/// deliver a single message.
+/// Simulates the requested run.
+///
+/// The network delivers each message independently of the others. A timed *command* in the request can therefore hold,
+/// drop or deliver one message without affecting the rest.
 ///
 /// # Errors
 ///
 /// Returns an error if the request names something that does not exist, or if its options are invalid for the workload.
-/// The message describes what was expected.
+/// The error message describes what was expected.
 pub fn respond(request: &RunRequest) -> Result<RunResponse, String> {
+    // `own` means that the caller runs its own node implementation, which this function does not support.
     if request.own {
         return Err("a request with `own` set must go through a `Conversation`".to_owned());
     }
     respond_resolved(request.resolve(Network::Independent)?)
 }
 
-/// Simulates a request whose defaults have been resolved.
+/// Simulates a resolved request, which is a request whose defaults have been filled in.
 pub(crate) fn respond_resolved(resolved: Resolved) -> Result<RunResponse, String> {
     let run = run_simulation(&resolved)?;
     Ok(RunResponse::from_run(&run, resolved))
@@ -140,6 +145,7 @@ pub(crate) fn run_simulation(request: &Resolved) -> Result<Run, String> {
     let make_node = request.step.node_factory();
     let (simulation, mut load) = prepare(request);
     let mut simulation = simulation.nodes(request.setting.nodes, move |cx: &Context| make_node(cx));
+    // The request may replay a failing run that was minimized. `reduction` lists the operations and faults to keep.
     if let Some(reduction) = &request.reduction {
         simulation.reduce(reduction.clone(), &mut load);
     }
@@ -164,9 +170,10 @@ pub(crate) fn prepare(request: &Resolved) -> (Simulation, Load) {
         .latency(Latency::constant(ms(setting.latency_ms)))
         .record_all_messages()
         .watch_states();
-    // At rate 0 with no commands, only the adversary (an adaptive nemesis) sends client requests. Do not attach the
-    // empty list of commands in that case. Without it, the adversary numbers its keys and values from 0, so they are
-    // short enough for pictures.
+    // The adversary (an adaptive nemesis) sends client requests too, and picks large numbers for its keys and values to
+    // avoid collisions with other requests. If the rate is 0 and no command list is attached, there are no other
+    // requests. The adversary then counts from 0, and its numbers are short enough for pictures. At rate 0, therefore,
+    // attach the list only if it is needed.
     let commands = &request.commands;
     if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
         simulation = simulation.commands(commands.clone());

@@ -1,6 +1,7 @@
-//! Tests the simulator's requests and responses natively, without a browser.
+//! Tests the request handling of the book's simulator. The tests run natively, without a browser.
 //!
-//! A request selects a challenge and a *step*, one of the successive node implementations in that challenge's lesson.
+//! A request selects a challenge and a *step*. The challenge's lesson presents a series of node implementations, and
+//! each implementation is one step. The last step is the final solution.
 
 use book::{Conversation, RunRequest, RunResponse, catalog, respond};
 use eddy_bench::net::Latency;
@@ -14,6 +15,7 @@ const PARTITION_SCHEDULE: &str = r#"
 {"at":6,"do":"heal"}
 "#;
 
+/// Simulates one run. `commands` is a schedule with one JSON command per line, such as `PARTITION_SCHEDULE`.
 fn simulate(challenge: &str, step: &str, commands: &str) -> RunResponse {
     let request = RunRequest {
         step: Some(step.to_owned()),
@@ -66,8 +68,9 @@ fn partition_loses_values_with_flooding_but_not_with_retries() {
     );
 }
 
-/// A `Simulation` uses Maelstrom's network model by default, so a request for that model must give the same latency. In
-/// the `independent` model, messages do not queue behind each other, so the latency is lower.
+/// A request can choose between two network models. A plain `Simulation` uses the `maelstrom` model, so a request for
+/// that model must report the same latency as the `Simulation`. The `independent` model has a lower latency, because
+/// its messages do not queue behind each other.
 #[test]
 fn maelstrom_network_matches_default_simulation_latency() {
     let max_latency_ms = |network: &str| {
@@ -101,7 +104,8 @@ fn command_does_not_affect_earlier_messages() {
     let [without_command, with_command] =
         ["", r#"{"at":6,"do":"kill","node":"n1"}"#].map(|commands| {
             let run = simulate("broadcast", "retry", commands);
-            // Column `t` of the recording's messages holds the microseconds between consecutive sends.
+            // The response contains a recording of the run. In the recording, `m` is the table of messages, and its
+            // column `t` holds the microseconds between consecutive sends.
             let time_deltas = run.run["m"]["t"].as_array().expect("a column").clone();
             let mut sent_us = 0;
             let earlier_messages = time_deltas.iter().take_while(|delta| {

@@ -1,9 +1,11 @@
 //! Checks that the pictures, metrics, output and code in the lessons match the programs.
 //!
-//! A lesson is a challenge's README. Its `lesson.toml` defines simulated runs, and *claims* a verdict for each run and
-//! *step* (node implementation).
+//! A lesson is a challenge's README, and a *step* is one of the lesson's node implementations. The lesson's
+//! `lesson.toml` defines simulated runs. It also makes *claims* about them, such as the verdict that a run gets with a
+//! given step.
 //!
-//! `make pictures` updates all lessons, and `make pictures LESSON=broadcast` updates one.
+//! `make pictures` regenerates the pictures, metrics and output of all lessons. To regenerate only one lesson, add an
+//! argument such as `LESSON=broadcast`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, read_to_string};
@@ -28,13 +30,15 @@ fn challenge_folders() -> Vec<PathBuf> {
     folders
 }
 
-/// This test also runs every `make lesson-NAME` command of every lesson, and checks each result against `lesson.toml`.
+/// Regenerating a lesson also runs each of its `make lesson-NAME` commands, and checks the result against the claims in
+/// `lesson.toml`.
 #[test]
 fn lesson_pictures_and_metrics_match_their_runs() {
     let mut problems = Vec::new();
     for folder in challenge_folders() {
         match Lesson::of(&folder) {
             Ok(Some(lesson)) => {
+                // Print each run's metrics.
                 for line in lesson.figures {
                     eprintln!("{line}");
                 }
@@ -69,7 +73,8 @@ fn read_sources(folder: &Path) -> Vec<String> {
     sources
 }
 
-/// A line with `// …` marks code that the lesson omits.
+/// Each Rust block in a lesson must appear in the challenge's sources. The comment `// …` stands for omitted code, so
+/// the parts before and after it are matched separately.
 #[test]
 fn lesson_code_matches_the_sources() {
     for folder in challenge_folders() {
@@ -97,8 +102,8 @@ fn lesson_code_matches_the_sources() {
     }
 }
 
-/// Creates an echo lesson with one run and the given README, and returns the regenerated README. `claims` is appended
-/// to the run's TOML table.
+/// Creates a lesson for the echo challenge with one run and the given README, and returns the regenerated README.
+/// `claims` holds additional TOML lines for the run. `case` names a temporary directory that keeps the tests apart.
 fn generate_readme(case: &str, readme: &str, claims: &str) -> Result<String, String> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lessons/{case}/echo"));
     let lesson_toml = format!("[[run]]\nstep = 'runtime'\nseconds = 1\n{claims}");
@@ -167,7 +172,7 @@ fn run_list_shows_names_and_settings() {
 #[test]
 fn replay_prints_responses_metrics_and_the_verdict() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/lin-kv");
-    // The run `copies` has a stale read, which the step `primary` fixes.
+    // The run named `copies` has a stale read. The step named `primary` fixes that bug.
     let stale_read_output = replay(&folder, "copies", None).unwrap();
     for expected in [
         r#"{"type":"read_ok","value":1}"#,
@@ -178,7 +183,7 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     }
     let fixed_output = replay(&folder, "copies", Some("primary")).unwrap();
     assert!(fixed_output.contains("Verdict: valid"), "{fixed_output}");
-    // `small-raft` is an alias of the step `simple`.
+    // The run `simple` is named after its step, so the step's alias `small-raft` also selects the run.
     let alias_output = replay(&folder, "small-raft", None).unwrap();
     assert!(alias_output.contains("step simple"), "{alias_output}");
     let unknown_run_error = replay(&folder, "paxos", None).unwrap_err();
@@ -188,9 +193,9 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     );
 }
 
-/// Returns the `[[run]]` table of the lin-kv lesson that reproduces Figure 8 of the Raft paper. That run is an
-/// *attack*: a sequence of operations and faults that overwrites a committed entry. The token in its `shrunk` field
-/// selects the minimized sequence.
+/// Returns the lin-kv lesson's `[[run]]` table for Figure 8 of the Raft paper. That run is an *attack*: a sequence of
+/// operations and faults that causes a committed entry to be overwritten. The attack has been *shrunk* (minimized). Its
+/// `shrunk` field is a *token*, a string that encodes which operations and faults to keep.
 fn figure_8_run() -> toml::Table {
     let lesson_toml = include_str!("../../challenges/lin-kv/lesson.toml");
     let lesson_toml: toml::Table = lesson_toml.parse().unwrap();
@@ -208,11 +213,13 @@ fn shrunk_attack_can_be_replayed_against_any_step() {
             "nodes": run["nodes"], "rate": run["rate"], "latency_ms": run["latency-ms"], "seconds": run["seconds"],
             "faults": run["faults"], "seed": run["seed"], "shrunk": shrunk,
         });
+        // A `Conversation` is the simulator's JSON interface.
         serde_json::from_str(&Conversation::default().handle_line(&request.to_string())).unwrap()
     };
     let token = run["shrunk"].as_str().unwrap();
     let flawed_response = simulate("no-term-check", token);
     assert_eq!(flawed_response["verdict"], "invalid");
+    // `figures` holds the run's metrics. The shrunk attack needs only a few operations.
     assert_eq!(flawed_response["figures"][0]["name"], "operations");
     assert!(flawed_response["figures"][0]["value"].as_f64().unwrap() <= 12.0);
     for step in ["simple", "small-raft", "raft"] {
@@ -235,6 +242,8 @@ fn outdated_attack_fails_and_suggests_a_working_replacement() {
         fs::write(folder.join("lesson.toml"), lesson_toml).unwrap();
         Lesson::of(&folder).map(|lesson| lesson.unwrap().pictures.len())
     };
+    // A code change can make a token outdated. Imitate that with a token that does not reproduce the bug. The error
+    // message must end with TOML lines that do reproduce it.
     let problem = count_pictures("shrunk = '0,a0'").unwrap_err();
     let (_, replacement) = problem.split_once("`make pictures`:").expect(&problem);
     assert_eq!(count_pictures(replacement), Ok(1));

@@ -1,4 +1,5 @@
-//! Checks that the book's simulator gives the same responses as a WebAssembly module and as a native program.
+//! Checks that the WebAssembly build of the book's simulator (the *module*) and the native build give the same
+//! responses.
 
 #[path = "rig/module.rs"]
 mod module;
@@ -11,8 +12,8 @@ use book::{RunRequest, respond};
 use module::skipped;
 use serde_json::Value as Json;
 
-/// A Node.js script that runs the module the same way as the book's web pages do. It reads requests from standard
-/// input.
+/// A Node.js script that runs the module just as the book's web pages do. The script reads one request per line from
+/// standard input, and prints each response.
 const SCRIPT: &str = "
 import { readFileSync } from 'node:fs';
 const [script, module] = process.argv.slice(1);
@@ -28,6 +29,8 @@ const REQUESTS: [&str; 4] = [
     r#"{"challenge":"raft","seed":5,"seconds":4}"#,
 ];
 
+/// Sends `REQUESTS` to the module, and returns one response per line. If Node.js is not installed, reports the test as
+/// skipped and returns `None`.
 fn run_in_nodejs(module: &Path) -> Option<String> {
     let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("site/assets/program.js");
     let node = Command::new("node")
@@ -53,7 +56,8 @@ fn run_in_nodejs(module: &Path) -> Option<String> {
     Some(String::from_utf8(output.stdout).expect("responses are UTF-8"))
 }
 
-/// Describes the first difference between two responses, with its path and both values.
+/// Describes the first difference between two JSON values, or returns `None` if they are equal. `location` says where
+/// the values are in their responses.
 fn first_difference(native: &Json, wasm: &Json, location: &str) -> Option<String> {
     let compare_children =
         |key: &str, a: &Json, b: &Json| first_difference(a, b, &format!("{location} {key}"));

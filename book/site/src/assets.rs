@@ -14,7 +14,8 @@ use serde_json::json;
 
 use crate::page::PREVIEW_IMAGE;
 
-/// The style sheets of Eddy's pages, followed by the book's style sheet.
+/// The style sheets that are concatenated into `book.css`. The book reuses the styles of Eddy's HTML reports, and adds
+/// its own styles last.
 const STYLES: [&str; 4] = [
     "maelstrom/src/report/assets/page.css",
     "maelstrom/src/report/assets/cluster/cluster.css",
@@ -22,15 +23,16 @@ const STYLES: [&str; 4] = [
     "book/site/assets/book.css",
 ];
 
-/// The file name of the WebAssembly decompressor, which is built in the same directory as the simulator.
+/// The file name of the WebAssembly module that decompresses the simulator. Both modules are built into the same
+/// directory.
 const DECOMPRESSOR_FILE: &str = "book-unpack.wasm";
 
-/// The size of the LZMA dictionary in bytes, which is also the memory that decompression needs. It is large enough for
-/// the simulator's whole WebAssembly module.
+/// The size of the LZMA dictionary, in bytes. Decompression needs this much memory. The dictionary is large enough to
+/// hold the whole simulator.
 const DICTIONARY_SIZE: u32 = 8 << 20;
 
-/// Writes the assets to `out_dir`, the root of the site. `module` is the path of the simulator's WebAssembly module. A
-/// draft build uses faster, weaker compression.
+/// Writes the assets to `out_dir`, the root of the site. `module` is the path of the simulator's WebAssembly module. If
+/// `is_draft` is true, compression is faster but weaker.
 pub fn write(repository: &Path, module: &Path, out_dir: &Path, is_draft: bool) -> Result<()> {
     let styles = STYLES
         .iter()
@@ -45,7 +47,8 @@ pub fn write(repository: &Path, module: &Path, out_dir: &Path, is_draft: bool) -
     let simulator = lzma(&read(module)?, if is_draft { 0 } else { 9 })?;
     fs::write(out_dir.join("unpack.wasm.gz"), &decompressor)?;
     fs::write(out_dir.join("clusters.wasm.lzma"), &simulator)?;
-    // Pages opened from a `file:` URL cannot fetch files, so they load the same two files from a script instead.
+    // A page cannot fetch files if it was opened from a `file:` URL. For that case, also embed both modules in a
+    // script.
     let encoded_modules =
         [decompressor, simulator].map(|compressed| BASE64_STANDARD.encode(compressed));
     let script = format!("globalThis.CLUSTERS = {};\n", json!(encoded_modules));
@@ -56,7 +59,7 @@ pub fn write(repository: &Path, module: &Path, out_dir: &Path, is_draft: bool) -
     bundle_scripts(repository, out_dir)
 }
 
-/// Writes the scripts, the editor's style sheet and the licenses of the bundled libraries.
+/// Writes the scripts, the code editor's style sheet and the licenses of the bundled libraries.
 fn bundle_scripts(repository: &Path, out_dir: &Path) -> Result<()> {
     ensure!(
         repository.join("book/node_modules").is_dir(),

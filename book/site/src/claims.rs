@@ -1,6 +1,7 @@
-//! Checks the claims in each `lesson.toml` against the simulator's WebAssembly module, which is the program that
-//! readers will run. A lesson claims that its steps (node implementations) exist, and that each of its scenarios
-//! produces a given verdict.
+//! Checks that the book's lessons match the simulator, the WebAssembly module that readers run in their browsers.
+//!
+//! Each `lesson.toml` makes two claims: the lesson's steps (node implementations) exist in the simulator, and each of
+//! the lesson's scenarios produces the expected verdict.
 
 use std::io::Write;
 use std::path::Path;
@@ -11,8 +12,10 @@ use serde_json::json;
 
 use crate::lesson::LessonSpec;
 
-/// Fails if a `lesson.toml` names a step that is missing from the simulator's catalog. If `should_run_scenarios` is
-/// set, also fails if a scenario does not produce its expected verdict. Each mismatch is printed to standard error.
+/// Fails if a `lesson.toml` names a step that the simulator lacks. If `should_run_scenarios` is set, also fails if a
+/// scenario does not produce its expected verdict. Each mismatch is printed to standard error.
+///
+/// `module` is the path of the simulator's WebAssembly module.
 pub fn check(
     repository: &Path,
     module: &Path,

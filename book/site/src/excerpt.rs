@@ -1,19 +1,20 @@
-//! Locates a lesson's code excerpts in the source files, so that the page can link to them.
+//! Finds where a lesson's code excerpts appear in the source files, so that the lesson's web page can link to the
+//! source.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-/// Marks omitted lines in an excerpt. The code after the marker need not be adjacent to the code before it.
+/// The comment that stands for omitted lines in an excerpt.
 const ELLIPSIS: &str = "// …";
 
-/// A location in a source file.
+/// The place in a source file where an excerpt starts.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Location {
     /// The path of the file.
     pub file: PathBuf,
-    /// The 1-based number of the first line.
+    /// The line number, starting at 1.
     pub line: usize,
 }
 
@@ -21,7 +22,7 @@ pub struct Location {
 pub struct Sources(Vec<(PathBuf, String)>);
 
 impl Sources {
-    /// Reads all Rust files under a directory, sorted by path.
+    /// Reads all Rust files under a directory, and sorts them by path.
     pub fn read(folder: &Path) -> Result<Sources> {
         let mut sources = Vec::new();
         let mut folders = vec![folder.to_owned()];
@@ -40,8 +41,8 @@ impl Sources {
         Ok(Sources(sources))
     }
 
-    /// Returns the location at which the excerpt `code` starts in any of the files, ignoring indentation. Only the part
-    /// before the first `// …` marker is compared.
+    /// Searches all files for the excerpt `code`, and returns the place where it starts. Indentation is ignored. If the
+    /// excerpt contains a `// …` marker, only the lines before the first marker have to match.
     pub fn find_excerpt(&self, code: &str) -> Option<Location> {
         let first_part = code.split(ELLIPSIS).next()?;
         self.0
@@ -49,14 +50,15 @@ impl Sources {
             .find_map(|(file, text)| locate_in(file, text, first_part))
     }
 
-    /// Returns the location in `file` of the first Rust item in `items`. The items are separated by blank lines, and
-    /// need not be adjacent in the file.
+    /// Searches `file` for the first Rust item (such as a function) in the excerpt `items`. That item ends at the
+    /// excerpt's first blank line. The remaining items are ignored, because they may come from elsewhere in the file.
     pub fn find_first_item(&self, file: &Path, items: &str) -> Option<Location> {
         let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
         locate_in(file, text, items.split("\n\n").next()?)
     }
 }
 
+/// Searches `text`, the contents of `file`, for the lines of `code`. Indentation is ignored.
 fn locate_in(file: &Path, text: &str, code: &str) -> Option<Location> {
     let excerpt_lines: Vec<&str> = code.trim().lines().map(str::trim).collect();
     let lines: Vec<&str> = text.lines().map(str::trim).collect();

@@ -8,18 +8,18 @@ const KEYWORDS: [&str; 32] = [
     "return", "self", "Self", "struct", "trait", "true", "use", "where", "while",
 ];
 
-/// The CSS class of a string literal.
+/// The CSS class for string literals.
 const STRING_CLASS: &str = "text";
 
 /// A token's CSS class (`None` if it is not highlighted) and its length in bytes.
 type Token = (Option<&'static str>, usize);
 
-/// Returns Rust code as HTML.
+/// Renders Rust code as highlighted HTML.
 pub fn rust(code: &str) -> Markup {
     highlight(code, next_token)
 }
 
-/// Returns JSON as HTML. Keys are not highlighted, so that the values stand out.
+/// Renders JSON as highlighted HTML. Keys are not highlighted, so that the values stand out.
 pub fn json(code: &str) -> Markup {
     highlight(code, |rest| {
         let (class, length) = next_token(rest);

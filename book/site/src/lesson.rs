@@ -1,8 +1,8 @@
 //! Renders Markdown as HTML. Links are rewritten for the site, code excerpts link to their source, and
 //! `make lesson-NAME` commands become buttons.
 //!
-//! Such a command replays a *scenario*, a simulated run that the lesson's `lesson.toml` defines. It can select a
-//! *step*, one of the lesson's node implementations.
+//! Such a command replays a *scenario*: a simulated run that is defined by a `[[run]]` table in the lesson's
+//! `lesson.toml`. The command can also select a *step*, which is one of the lesson's node implementations.
 
 mod spec;
 
@@ -24,8 +24,9 @@ pub trait Resolver {
     /// Returns the site URL for a relative link.
     fn resolve_link(&mut self, link: &str) -> String;
 
-    /// Returns the source location of the excerpt `code`, and the URL of the page for that source file. `file` is the
-    /// path after the code block's opening fence, if there is one. Returns `None` if the excerpt is not found.
+    /// Finds the excerpt `code` in the source files. Returns its location and the URL of the page that shows that
+    /// source file, or `None` if the excerpt is not found. If the code block's opening fence names a source file,
+    /// `file` is the path of that file.
     fn locate_excerpt(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)>;
 }
 
@@ -35,7 +36,7 @@ pub struct RenderedMarkdown {
     pub html: String,
     /// The text of the first heading.
     pub title: String,
-    /// The text of the first paragraph.
+    /// The text of the first paragraph after the title.
     pub intro: String,
     /// The path of the first image, as written in the Markdown.
     pub first_image: Option<String>,
@@ -46,10 +47,11 @@ pub fn render(text: &str, resolver: &mut dyn Resolver) -> RenderedMarkdown {
     Writer::parse(text, CommandStyle::Text, resolver).finish()
 }
 
-/// Renders a lesson, with a button for each step's heading and for each command that replays a scenario.
+/// Renders a lesson. Adds a button to each heading that introduces a step, and turns the commands that replay a
+/// scenario into buttons.
 ///
-/// `spec` is the lesson's `lesson.toml`. Fails if the text lacks a heading that `spec` names, or if a command names a
-/// run or step that `spec` does not define.
+/// `spec` is the lesson's `lesson.toml`. Fails if a heading in `spec` is missing from the text, or if a command names
+/// an unknown scenario or step.
 pub fn render_lesson(
     text: &str,
     spec: &LessonSpec,
@@ -63,8 +65,8 @@ pub fn render_lesson(
     Ok(writer.finish())
 }
 
-/// Renders part of a lesson as a hint on the page where readers write their own node. That page is in the same
-/// directory as the lesson. Commands become links to the lesson.
+/// Renders part of a lesson as a hint. Hints appear on the editor page, where readers write their own node. Commands
+/// become links to the lesson, whose page is in the same directory as the editor page.
 pub fn render_hint(text: &str, spec: &LessonSpec, resolver: &mut dyn Resolver) -> String {
     Writer::parse(text, CommandStyle::Links(spec), resolver)
         .finish()
@@ -218,7 +220,8 @@ impl<'a, 't> Writer<'a, 't> {
         self.events.push(Event::Html(CowStr::from(text)));
     }
 
-    /// Gives the heading the same ID as GitHub does, so that existing links work.
+    /// Ends a heading and sets its ID. The ID matches the one that GitHub generates, so that the same links work on
+    /// GitHub and on the site.
     fn end_heading(&mut self, level: HeadingLevel) {
         let slug = slug(&self.plain_text);
         let count = self.heading_id_counts.entry(slug.clone()).or_default();
@@ -248,7 +251,7 @@ impl<'a, 't> Writer<'a, 't> {
         self.events.push(Event::End(TagEnd::Heading(level)));
     }
 
-    /// Writes inline code, or a button or a link if the code is a command that replays a scenario.
+    /// Writes inline code. A command that replays a scenario may be written as a button or a link instead.
     fn push_inline_code(&mut self, code: CowStr<'t>) {
         let preceding_text = self.plain_text.trim_end();
         let starts_sentence =
@@ -260,8 +263,8 @@ impl<'a, 't> Writer<'a, 't> {
         }
     }
 
-    /// Returns the button or link for a command that replays a scenario. Records an error if the command does not match
-    /// `lesson.toml`.
+    /// Returns the button or link for `code`, or `None` if `code` should stay plain text. Records an error if `code` is
+    /// a command that does not match `lesson.toml`.
     fn render_command(&mut self, code: &str, starts_sentence: bool) -> Option<Markup> {
         let markup = match self.command_style {
             CommandStyle::Text => Ok(None),
@@ -280,7 +283,8 @@ impl<'a, 't> Writer<'a, 't> {
             })
     }
 
-    /// Renders a fenced block. The info string is a language, optionally followed by a source file and item names.
+    /// Renders a fenced code block. `info` is the text after the opening fence. That text starts with the language, and
+    /// may then name a source file and the Rust items that the block quotes, as in `rust src/main.rs main`.
     fn render_code_block(&mut self, info: &str, code: &str) -> String {
         let mut words = info.split_whitespace();
         let markup = match words.next() {
@@ -316,7 +320,8 @@ impl<'a, 't> Writer<'a, 't> {
     }
 }
 
-/// Renders each line as a row with a hanging indent, because long lines of code wrap in the narrow text column.
+/// Renders each line of code as a separate row. Long lines wrap in the page's narrow text column, so each row has a
+/// hanging indent.
 fn render_rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
     html! {
         @for line in code.split_inclusive('\n') {

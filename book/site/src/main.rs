@@ -1,11 +1,12 @@
 //! `book-site`: builds the book's static site and serves it locally.
 //!
-//! The lessons are the READMEs in `challenges/`. The site has a page for each lesson and for every repository file that
-//! a page links to, so all links work offline.
+//! The book's lessons are the READMEs in `challenges/`. Each lesson becomes a page. Any repository file that is linked
+//! from a page also becomes a page, so all links work offline. A lesson includes example runs, called *scenarios*.
+//! Readers run them in the *simulator*, a WebAssembly module.
 //!
 //! - `site.rs` follows links and generates a page for each linked file;
 //! - `lesson.rs` renders a README, `excerpt.rs` locates its code excerpts, and `highlight.rs` highlights code;
-//! - `claims.rs` checks that the simulator has the lessons' node implementations and gives the expected verdicts;
+//! - `claims.rs` checks that each lesson's node implementations exist, and that its scenarios give the stated verdicts;
 //! - `own.rs` builds the pages on which readers write their own node;
 //! - `page.rs` has the shared page layout;
 //! - `assets.rs` writes the shared assets, and runs `bundle.mjs` to bundle the scripts;
@@ -34,16 +35,16 @@ struct Arguments {
     /// The root of the repository.
     #[arg(long, value_name = "DIR", default_value = ".")]
     repository: PathBuf,
-    /// The compiled program `glomers-book` for wasm32-wasip1.
+    /// The simulator's WebAssembly module (`glomers-book`, compiled for wasm32-wasip1).
     #[arg(long, value_name = "FILE")]
     module: PathBuf,
     /// The output directory.
     #[arg(long, value_name = "DIR", default_value = "target/book")]
     out: PathBuf,
-    /// The address at which the site will be published, such as `https://example.org/book/`. Link previews need it.
+    /// The site's public address, such as `https://example.org/book/`. It is needed for link previews.
     #[arg(long, value_name = "URL")]
     url: Option<SiteUrl>,
-    /// Builds faster: compresses the module less, and does not run the lessons' scenarios to check their verdicts.
+    /// Builds faster, by using lighter compression for the module and by not checking the scenarios' verdicts.
     #[arg(long)]
     draft: bool,
     /// Serves the site on this machine until Ctrl-C.

@@ -1,5 +1,6 @@
-//! Builds the pages on which readers write their own node. Each page has the task, an editor, the official tests, and
-//! the lesson's steps (successive solutions) as hints.
+//! Builds the pages on which readers write their own node. Each page has a task, an editor, the official tests of a
+//! Gossip Glomers challenge, and hints. The hints come from the challenge's lesson, which improves a solution in
+//! several *steps*.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -37,10 +38,10 @@ pub const CHALLENGES: [(&str, &str); 6] = [
     ),
 ];
 
-/// The path of the reference for the JavaScript node API.
+/// The path of the document that describes the JavaScript API for writing nodes.
 pub const API_REFERENCE_PATH: &str = "book/own/api.md";
 
-/// The directory with the task text of each official challenge, such as `3c.md`.
+/// The directory of task texts. It has one file per official challenge, such as `3c.md`.
 pub const TASK_TEXT_DIR: &str = "book/own/tasks";
 
 /// The code that the editor initially contains.
@@ -60,7 +61,8 @@ async function handle(request, cx) {
 pub struct Test {
     /// The number of the challenge, such as `3d`.
     pub name: String,
-    /// The cluster and load parameters, as fields of a simulator request. The page's scripts call a request a question.
+    /// The cluster and load parameters, which the page sends to the simulator in a request. The field is named
+    /// `question` because the page's scripts use that word for such a request.
     question: BTreeMap<&'static str, serde_json::Value>,
     /// The performance targets of Fly.io's challenge, keyed by their names in `suites.toml`.
     targets: BTreeMap<String, f64>,
@@ -146,8 +148,8 @@ fn request_fields(options: &str) -> Result<BTreeMap<&'static str, serde_json::Va
     Ok(fields)
 }
 
-/// Returns two sections of a protocol description: the task and the checker's requirements. The sections about the
-/// command line are omitted.
+/// Reads the protocol description at the path `protocol`, and returns two of its sections: the task and the checker's
+/// requirements. The sections about the command line are omitted.
 pub fn read_protocol(repository: &Path, protocol: &str) -> Result<[String; 2]> {
     let text =
         fs::read_to_string(repository.join(protocol)).with_context(|| protocol.to_owned())?;
@@ -160,7 +162,8 @@ pub fn read_protocol(repository: &Path, protocol: &str) -> Result<[String; 2]> {
     Ok([task, requirements.to_owned()])
 }
 
-/// Returns a hint for each step of a lesson: the step's name and its text up to the first code block.
+/// Returns a hint for each step of a lesson. A hint is a pair of the step's name and the text before the step's first
+/// code block.
 pub fn extract_hints(lesson: &str) -> Vec<(String, String)> {
     let sections = lesson.split("\n## ").skip(1);
     let steps = sections.filter_map(|section| {
@@ -180,7 +183,7 @@ pub fn extract_hints(lesson: &str) -> Vec<(String, String)> {
 
 /// The rendered text sections of an editor page.
 pub struct Texts<'a> {
-    /// The task text of each official challenge, with the challenge's number.
+    /// The number and the task text of each official challenge.
     pub tasks: Vec<(&'a str, Markup)>,
     /// The requests and replies of the workload.
     pub protocol: Markup,
@@ -188,12 +191,12 @@ pub struct Texts<'a> {
     pub requirements: Markup,
     /// The JavaScript API reference.
     pub api: Markup,
-    /// The hints, each with its title.
+    /// The title and the text of each hint.
     pub hints: Vec<(&'a String, Markup)>,
 }
 
-/// Returns the page's text and editor, which appear next to the animated view of the cluster. `next` is the URL of the
-/// next workload's page.
+/// Renders the page's text and editor, which appear beside the animated view of the cluster. `next` is the URL of the
+/// next workload's page, if there is one.
 pub fn render_content(texts: &Texts, next: Option<&str>) -> Markup {
     html! {
         div #parts role="group" aria-label="Parts of the challenge" data-next=[next] {

@@ -1,5 +1,5 @@
-//! The layout that all pages share: the HTML head, the navigation bar and the *cluster view*, the animated simulation
-//! next to a lesson.
+//! The layout that all pages share: the HTML head, the navigation bar and the *cluster view*. The cluster view is the
+//! animated simulation next to a lesson.
 
 use std::path::Path;
 use std::str::FromStr;
@@ -7,10 +7,11 @@ use std::str::FromStr;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use serde_json::Value as Json;
 
-/// The HTML skeleton of the cluster view, which the scripts populate.
+/// The HTML skeleton of the cluster view. The page's scripts fill it in.
 const CLUSTER_VIEW_HTML: &str = include_str!("../assets/stage.html");
 
-/// The file name of the link preview image, in the root of the site. The script `preview.mjs` generates the image.
+/// The file name of the preview image, which is shown when someone shares a link to the site. The script `preview.mjs`
+/// generates the image. The file is in the site's root directory.
 pub const PREVIEW_IMAGE: &str = "preview.png";
 
 /// The absolute URL of the site's root, with a trailing slash.
@@ -31,7 +32,7 @@ impl FromStr for SiteUrl {
     }
 }
 
-/// A page under construction.
+/// The parts from which a page is rendered.
 pub struct Page<'a> {
     /// The title shown in the browser tab.
     pub title: &'a str,
@@ -43,15 +44,15 @@ pub struct Page<'a> {
     pub nav: Markup,
     /// The main content of the page.
     pub content: Markup,
-    /// The data for the page's scripts: the challenge, and either its simulated runs or, on a page with an editor, its
-    /// `tests`. It is `None` for a page without a cluster view.
+    /// The data for the page's scripts, or `None` if the page has no cluster view. The data describes the challenge. On
+    /// a page with a code editor, it also has the key `tests`. On other pages, it lists the simulated runs instead.
     pub page_data: Option<Json>,
 }
 
 impl Page<'_> {
     /// Returns the HTML of the page. `page_path` is the page's path within the site.
     ///
-    /// `url` is the address at which the site is published. If it is `None`, the preview image has a relative URL,
+    /// `url` is the address at which the site is published. If `url` is `None`, the preview image has a relative URL,
     /// which most crawlers ignore.
     pub fn render(self, page_path: &Path, url: Option<&SiteUrl>) -> String {
         let Page {
@@ -93,6 +94,7 @@ impl Page<'_> {
                     meta name="twitter:card" content="summary_large_image";
                     link rel="icon" href="data:,";
                     link rel="stylesheet" href={ (root) "book.css" };
+                    // `own.css` and `own.js` implement the pages on which readers write their own node.
                     @if has_editor {
                         link rel="stylesheet" href={ (root) "own.css" };
                         script src={ (root) "own.js" } defer {}

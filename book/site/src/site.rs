@@ -1,4 +1,5 @@
-//! Generates the site's pages: one for each lesson, and one for every repository file that a page links to.
+//! Generates the site's pages: one for each lesson, and one for every repository file that a page links to. Some
+//! lessons also get an *editor page* (`own.html`, see module `own`), on which readers write their own node.
 
 mod course;
 
@@ -19,11 +20,13 @@ use crate::{assets, claims, highlight, own};
 /// The extensions of image files, which are copied unchanged.
 const IMAGE_EXTENSIONS: [&str; 4] = ["svg", "png", "jpg", "gif"];
 
-/// The build options. See `book-site --help` for the meaning of each field.
+/// The build options. They correspond to the command-line options of `book-site`.
 pub struct Options<'a> {
+    /// The path of the simulator's WebAssembly module.
     pub module: &'a Path,
     pub out: &'a Path,
     pub url: Option<&'a SiteUrl>,
+    /// Whether to build faster, by compressing less and by not checking the verdicts of the lessons' simulations.
     pub is_draft: bool,
 }
 
@@ -50,7 +53,8 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         seen: BTreeSet::new(),
         pending: Vec::new(),
     };
-    // Mark the lessons as seen, so that links between lessons do not queue duplicate pages.
+    // The lessons' pages are written below. Mark their files as seen, so that a link to a lesson does not queue a
+    // second page for it.
     let readme_path = |name: &str| Path::new("challenges").join(name).join("README.md");
     site.seen
         .extend(LESSONS.iter().map(|entry| readme_path(entry.name)));
@@ -93,7 +97,7 @@ struct Site<'a> {
     repository: PathBuf,
     out: &'a Path,
     url: Option<&'a SiteUrl>,
-    /// The files that have a page, relative to the repository.
+    /// The repository-relative paths of the files whose pages have been written or queued.
     seen: BTreeSet<PathBuf>,
     /// The files in `seen` whose pages have not been written yet.
     pending: Vec<PathBuf>,
@@ -102,12 +106,12 @@ struct Site<'a> {
 /// Resolves the links and code excerpts of one file.
 struct FileResolver<'a, 'b> {
     site: &'a mut Site<'b>,
-    /// The file that contains the text. Links are relative to this file.
+    /// The file that contains the text. The links in the text are relative to this file.
     file: &'a Path,
-    /// The page that displays the text. Generated URLs are relative to this path. Only its directory matters, so the
-    /// path of the page's Markdown source works too.
+    /// The path of the page that displays the text. The generated URLs are relative to the page's directory. The file
+    /// name is ignored, so callers may pass the path of the page's Markdown source instead.
     page: &'a Path,
-    /// The source files in which to locate code excerpts, or `None` if excerpts get no links.
+    /// The source files to search for code excerpts, or `None` if excerpts should not link to their source.
     sources: Option<Sources>,
 }
 
@@ -182,7 +186,7 @@ impl Site<'_> {
         })
     }
 
-    /// Writes the page on which readers solve a challenge themselves.
+    /// Writes the editor page for the challenge `name`. `protocol` is the path of the challenge's protocol description.
     fn write_editor_page(&mut self, name: &str, protocol: &str) -> Result<()> {
         let repository = self.repository.clone();
         let folder = Path::new("challenges").join(name);
@@ -277,8 +281,9 @@ impl Site<'_> {
         self.write_page(Path::new("index.html"), page)
     }
 
-    /// Returns the URLs of lesson 0 (the introduction), the glossary and the README, relative to `page`.
+    /// Returns the URLs of the introduction ("lesson 0"), the glossary and the README, relative to `page`.
     fn common_links(&mut self, page: &Path) -> Links {
+        // The targets are relative to the repository root, so resolve them as links in an imaginary top-level file.
         let mut link = |target| self.resolve_link(Path::new("index"), page, target);
         Links {
             basics: link(BASICS_PATH),
@@ -287,7 +292,8 @@ impl Site<'_> {
         }
     }
 
-    /// Converts a link in `file` to a URL relative to `page`, and queues the target so that its page is written later.
+    /// Converts a link in `file` to a URL relative to `page`. Also queues the link's target, so that a page is written
+    /// for the target later.
     fn resolve_link(&mut self, file: &Path, page: &Path, link: &str) -> String {
         if link.contains("://") || link.starts_with('#') || link.starts_with("mailto:") {
             return link.to_owned();
@@ -314,7 +320,7 @@ impl Site<'_> {
         )
     }
 
-    /// Returns the site path for a file or directory of the repository.
+    /// Maps the path of a file or directory in the repository to the corresponding path on the site.
     fn site_path(&self, target: &Path) -> PathBuf {
         let extension = target
             .extension()
@@ -332,7 +338,7 @@ impl Site<'_> {
         }
     }
 
-    /// Writes the page for a file or directory. An image is copied instead.
+    /// Writes the page for a file or directory. If the file is an image, copies it to the site instead.
     fn write_file(&mut self, file: &Path) -> Result<()> {
         let (absolute_path, site_path) = (self.repository.join(file), self.site_path(file));
         let root = "../".repeat(site_path.components().count() - 1);
@@ -352,7 +358,8 @@ impl Site<'_> {
         } else {
             let text = String::from_utf8_lossy(&fs::read(&absolute_path)?).into_owned();
             match extension {
-                // A Markdown file with the `@CRATE@` placeholder is a template, so it is shown as source instead.
+                // A Markdown file that contains the placeholder `@CRATE@` is a template. Templates are shown as source
+                // code, in the next arm.
                 "md" if !text.contains("@CRATE@") => {
                     let mut resolver = FileResolver {
                         site: self,
@@ -414,7 +421,7 @@ impl Site<'_> {
     }
 }
 
-/// Renders a source file with line numbers that links can target.
+/// Renders a source file with line numbers. Each line gets an ID such as `L42`, so that links can point to it.
 fn render_source_file(file: &Path, text: &str) -> Markup {
     let is_rust = file.extension().is_some_and(|extension| extension == "rs");
     html! {

@@ -1,5 +1,7 @@
-//! Runs the tests in `pages/` against the built site in real browsers. Also checks the book's JavaScript and the errors
-//! that the site build reports.
+//! Builds the site, and runs the JavaScript tests in `pages/` against it in real browsers. Other tests here lint the
+//! book's JavaScript, and check that the build rejects a faulty lesson.
+//!
+//! In this file, `module` means the WebAssembly module that contains the book's simulator.
 
 #[path = "../../tests/rig/module.rs"]
 mod module;
@@ -23,7 +25,8 @@ fn is_on_path(program: &str) -> bool {
     std::env::split_paths(&path).any(|directory| directory.join(program).is_file())
 }
 
-/// Returns whether Node.js and the book's npm packages are installed, and reports a skip if not.
+/// Returns whether Node.js and the book's npm packages are installed. If they are missing, reports the calling test as
+/// skipped.
 fn has_packages() -> bool {
     let is_installed = is_on_path("node") && book_dir().join("node_modules").is_dir();
     if !is_installed {
@@ -69,7 +72,8 @@ fn pages_work_in_browsers() {
     let Some(module) = module::find_or_build() else {
         return;
     };
-    // The JavaScript smoke tests look for the same programs and skip any missing browser, so report those skips here.
+    // The JavaScript tests skip Firefox or WebKit if that browser is not installed. Look for both browsers here too, so
+    // that this test can report which ones are skipped.
     if !["firefox-esr", "firefox"].into_iter().any(is_on_path) {
         skipped("the smoke test in Firefox needs firefox-esr or firefox on the PATH");
     }
@@ -77,8 +81,8 @@ fn pages_work_in_browsers() {
         skipped("the smoke test in WebKit needs WebKitWebDriver and Xvfb on the PATH");
     }
     let site = tempfile::tempdir().unwrap();
-    // A draft build does not check that the lessons' simulations give the expected verdicts. That is fine here, because
-    // the page tests run all of those simulations.
+    // With `--draft`, the build does not check the verdicts of the lessons' simulations. That check is unnecessary
+    // here, because the JavaScript tests run all of those simulations.
     assert_succeeds(book_site_command(Path::new(".."), &module, site.path()).arg("--draft"));
     assert_succeeds(
         Command::new("node")
@@ -87,8 +91,9 @@ fn pages_work_in_browsers() {
     );
 }
 
-/// A step is one of a lesson's node implementations. The kafka lesson has no step `paxos`, and step `flood` of the
-/// broadcast lesson is valid in a run without faults.
+/// A step is one of a lesson's node implementations. The test writes two faulty lessons. The kafka lesson names the
+/// step `paxos`, which does not exist. The broadcast lesson expects the verdict `invalid` from the step `flood`, which
+/// passes when there are no faults.
 #[test]
 #[ignore = "needs WebAssembly; `make ci` runs it"]
 fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {

@@ -1,5 +1,7 @@
-//! `glomers-lesson`: replays the simulated runs that a lesson cites, optionally with another of the lesson's steps
-//! (node implementations). `make lesson-NAME` calls it.
+//! `glomers-lesson`: replays a simulated run that a lesson cites. `make lesson-NAME` calls this program.
+//!
+//! A lesson solves a challenge in *steps*, each of which is a node implementation. Each run specifies a step, and
+//! `--step` overrides that choice.
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -8,7 +10,7 @@ use std::process::ExitCode;
 use book::pictures::{list_runs, replay};
 use clap::Parser;
 
-/// Replays a simulated run of a lesson, and prints its verdict and metrics.
+/// Replays one of a lesson's simulated runs, and prints the verdict and metrics.
 #[derive(Parser)]
 #[command(name = "glomers-lesson")]
 struct Arguments {
@@ -16,7 +18,7 @@ struct Arguments {
     challenge: PathBuf,
     /// The name of a run in the challenge's lesson.toml [default: list the runs]
     run: Option<String>,
-    /// Run another step in the same scenario
+    /// Replay the run with this step (node implementation) of the lesson
     #[arg(long, requires = "run")]
     step: Option<String>,
 }

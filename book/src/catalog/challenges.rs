@@ -1,6 +1,7 @@
 //! The list of challenges. Add an entry here for each new challenge.
 //!
-//! A challenge's lesson presents a sequence of node implementations, called *steps*.
+//! Each challenge has a lesson in the book. A lesson presents a sequence of node implementations, called *steps*, and
+//! ends with the full solution.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use super::{Challenge, MakeNode, Setting, Step, steps_from_enum};
 /// The time that a simulated disk takes to make a write durable.
 const SYNC_TIME: Duration = ms(1);
 
-/// Five nodes and a few operations per second, so that a reader can follow each message.
+/// A run with five nodes. It has only a few operations per second, so that a reader can follow each message.
 const FIVE_NODES: Setting = Setting {
     nodes: 5,
     rate: 3.0,
@@ -25,7 +26,7 @@ const FIVE_NODES: Setting = Setting {
     seconds: 12,
 };
 
-/// Three nodes, the smallest cluster in which a majority survives a failure.
+/// A run with three nodes. This is the smallest cluster that still has a majority after one node fails.
 const THREE_NODES: Setting = Setting {
     nodes: 3,
     rate: 5.0,
@@ -114,7 +115,7 @@ pub fn all() -> Vec<Challenge> {
                 any_node(jobs::Jobs::new(cx, policy))
             }),
         )
-        // Make each job take about half a second, so that a run has few jobs.
+        // Make each job take about half a second. Longer jobs mean fewer jobs per run.
         .with_options(&[("ms-per-unit", "100")]),
     ]
 }
@@ -141,7 +142,7 @@ fn any_node(node: impl IntoNode) -> Result<AnyNode> {
     node.into_node().map(AnyNode::new)
 }
 
-/// Creates a step whose nodes have disks that survive restarts.
+/// Creates a step in which each node has a disk. The disks survive restarts.
 fn step_with_disks(
     name: &str,
     summary: &str,
@@ -158,7 +159,7 @@ fn step_with_disks(
     })
 }
 
-/// Creates a step for each variant of the command-line enum `S`. Each node has a disk that survives restarts.
+/// Creates a step for each variant of the enum `S`. Each node has a disk that survives restarts.
 fn steps_with_disks<S: ValueEnum + Copy + 'static>(
     setting: Setting,
     make_node: impl Fn(S, &Context, MemoryDisk) -> Result<AnyNode> + Copy + 'static,
@@ -199,16 +200,17 @@ fn lin_kv_steps() -> Vec<Step> {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
-    // This step opens a disk that it does not use. Step `simple` opens one too, and opening a disk consumes random
-    // numbers. Both steps thus get the same random numbers, and behave identically until this one commits an entry
-    // without checking its term.
+    // The flawed step is the lesson's `simple` step with one bug: it commits an entry without checking the entry's
+    // term. The two steps must get the same random numbers, so that they behave identically until the bug occurs.
+    // Opening a disk consumes random numbers, and `simple` opens a disk. The flawed step therefore opens a disk too,
+    // but never uses it.
     let flawed_step = step_with_disks(
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",
         THREE_NODES,
         |cx, _disk| any_node(Watched::without_term_check(cx)),
     );
-    // Keep the final solution as the last step.
+    // Keep the full solution as the last step.
     steps.insert(steps.len() - 1, flawed_step);
     steps
 }

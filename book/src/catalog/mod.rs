@@ -1,4 +1,5 @@
-//! The catalog of challenges, with the steps (successive node implementations) and default settings of their lessons.
+//! The catalog of challenges. Each challenge has a lesson, which presents a series of node implementations called
+//! *steps*. The catalog lists these steps and their default settings.
 
 mod challenges;
 
@@ -15,7 +16,7 @@ pub use challenges::all;
 /// A factory for the nodes of one cluster.
 pub(crate) type MakeNode = Rc<dyn Fn(&Context) -> Result<AnyNode>>;
 
-/// A challenge: a workload and the node implementations that its lesson presents.
+/// A challenge, which consists of a workload and the steps of a lesson.
 #[derive(Clone, Serialize)]
 pub struct Challenge {
     /// The name of the challenge's directory in `challenges/`.
@@ -25,7 +26,7 @@ pub struct Challenge {
     pub workload: AnyWorkload,
     /// The requests that clients send.
     pub requests: Vec<RequestSpec>,
-    /// The workload's options that differ from their defaults.
+    /// The name and value of each workload option that differs from its default.
     #[serde(skip)]
     pub options: &'static [(&'static str, &'static str)],
     /// The steps, in lesson order. The last step is the final solution.
@@ -35,7 +36,7 @@ pub struct Challenge {
 /// One of the successive node implementations in a lesson.
 #[derive(Clone, Serialize)]
 pub struct Step {
-    /// The name, as passed to `--strategy`.
+    /// The step's name, which is also its value for the `--strategy` flag.
     pub name: String,
     /// The other names that `--strategy` accepts for this step.
     #[serde(skip)]
@@ -44,14 +45,15 @@ pub struct Step {
     pub summary: String,
     /// The default cluster and load for this step.
     pub setting: Setting,
-    /// The default commands for this step, as lines of a [schedule](eddy_bench::steering).
+    /// The default commands for this step. Commands control a run while it is in progress, for example by injecting
+    /// faults. The text has one command per line, in the format of a [schedule](eddy_bench::steering) file.
     pub commands: String,
-    /// Creates the node factory for one run, so that runs do not share durable state.
+    /// Creates a node factory. Each run gets its own factory, so that runs do not share durable state.
     #[serde(skip)]
     new_node_factory: Rc<dyn Fn() -> MakeNode>,
 }
 
-/// The cluster size, client load, latency and duration of a run.
+/// The parameters of a run: cluster size, client load, latency and duration.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Setting {
     /// The number of nodes.
@@ -60,7 +62,7 @@ pub struct Setting {
     pub rate: f64,
     /// The one-way latency between nodes, in milliseconds.
     pub latency_ms: u64,
-    /// The duration of the main phase, during which clients send requests, in seconds.
+    /// How long clients send requests (the main phase of the run), in seconds.
     pub seconds: u64,
 }
 
@@ -119,7 +121,8 @@ impl Step {
         Step::with_node_factory(name, summary, setting, move || Rc::clone(&make_node))
     }
 
-    /// Creates a step whose nodes have per-cluster resources, such as disks that survive restarts.
+    /// Creates a step that calls `new_node_factory` once per cluster. Each factory can own resources that survive node
+    /// restarts, such as disks.
     fn with_node_factory(
         name: &str,
         summary: &str,
@@ -136,7 +139,7 @@ impl Step {
         }
     }
 
-    /// Adds the aliases of a `--strategy` value.
+    /// Copies the command-line aliases of `strategy` to this step.
     fn with_aliases_of(self, strategy: impl ValueEnum) -> Step {
         let value = strategy.to_possible_value();
         let names = value.iter().flat_map(PossibleValue::get_name_and_aliases);
@@ -156,7 +159,8 @@ impl Step {
     }
 }
 
-/// Creates a step for each variant of the command-line enum `S`, with its `--help` text as the summary.
+/// Creates a step for each variant of the command-line enum `S`. The variant's `--help` text becomes the step's
+/// summary.
 fn steps_from_enum<S: ValueEnum + Copy + 'static>(
     setting: Setting,
     make_node: impl Fn(S, &Context) -> Result<AnyNode> + Copy + 'static,
@@ -168,7 +172,7 @@ fn steps_from_enum<S: ValueEnum + Copy + 'static>(
     steps.collect()
 }
 
-/// Returns each variant of `S` with its name and `--help` text.
+/// Returns `(variant, name, help text)` for each variant of `S`.
 fn variants<S: ValueEnum + Copy + 'static>() -> impl Iterator<Item = (S, String, String)> {
     S::value_variants().iter().filter_map(|&strategy| {
         let value = strategy.to_possible_value()?;

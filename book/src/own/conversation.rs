@@ -16,20 +16,25 @@ use crate::network::Network;
 use crate::request::{Resolved, RunRequest};
 use crate::response::{RunResponse, prepare, respond_resolved, validate};
 
-/// The request line that asks for the list of challenges.
+/// The line that requests the list of challenges.
 const CATALOG_REQUEST: &str = r#""catalog""#;
 
-/// Handles requests, one per line. The line `"catalog"` requests the [challenges](catalog::all).
+/// Handles requests, one per line. A request is either a [`RunRequest`] in JSON, or the line `"catalog"`, which asks
+/// for the list of [challenges](catalog::all).
 ///
-/// With `"network":"maelstrom"`, the run uses the network model of the official tests, in which messages to one node
-/// queue behind each other. In the default model, `independent`, they do not. With `"shrunk":TOKEN`, the run includes
-/// only the operations and faults that the token selects. Such tokens come from the shrinker, which minimizes a failing
-/// run.
+/// A run request may have two extra fields:
 ///
-/// If the caller [executes the nodes itself](RunRequest::own), the simulator first returns an
-/// [`EventBatch`](super::EventBatch). The caller replies with the nodes' output, a [`NodeOutput`](super::NodeOutput).
-/// This repeats until the simulator returns the [`RunResponse`], which has an additional list of `warnings`. If the
-/// caller sends a new request instead of node output, the run is abandoned.
+/// * `network` selects the network model. In the `maelstrom` model, which matches Maelstrom's own network, a node
+///   receives one message at a time, so a slow message delays the others. In the default model, `independent`, messages
+///   do not delay each other.
+/// * `shrunk` holds a token from the shrinker, the tool that minimizes a failing run. The run then includes only the
+///   operations and faults that the token selects.
+///
+/// If the request sets [`own`](RunRequest::own), the caller executes its own node code, and the simulator provides
+/// everything else. The simulator first returns an [`EventBatch`](super::EventBatch) for the nodes to process. The
+/// caller replies with a [`NodeOutput`](super::NodeOutput). These two steps repeat until the simulator returns the
+/// [`RunResponse`], with an additional list of `warnings`. If the caller sends a new request instead of node output,
+/// the run is abandoned.
 #[derive(Default)]
 pub struct Conversation {
     suspended: Option<SuspendedRun>,
@@ -39,17 +44,18 @@ pub struct Conversation {
 struct Request {
     run_request: RunRequest,
     network: Network,
+    /// A token that selects the operations and faults of a minimized run.
     shrunk: Option<String>,
 }
 
-/// A run that is waiting for the caller to execute its nodes.
+/// A run that is waiting for output from the caller's nodes.
 struct SuspendedRun {
     run: Pin<Box<dyn Future<Output = ResponseWithWarnings>>>,
     mailbox: Rc<RefCell<Mailbox>>,
 }
 
-/// The response for a run whose nodes the caller executed. It includes the warnings, because some kinds of warning mean
-/// that the solution is incorrect.
+/// The final response for a run that used the caller's nodes. It includes the warnings, because some kinds of warning
+/// mean that the caller's solution is incorrect.
 #[derive(Serialize)]
 struct ResponseWithWarnings {
     #[serde(flatten)]
@@ -82,8 +88,8 @@ impl Conversation {
                     suspended.mailbox.borrow_mut().output = Some(output);
                     return self.resume(suspended);
                 }
-                // A line that is not node output must be a new request, which abandons the suspended run and is handled
-                // below. If the line is not a request either, report why it is not valid node output.
+                // The line is not node output. If it is a new request, drop the suspended run and handle the request
+                // below. Otherwise report the error from parsing the line as node output.
                 Err(problem) => Request::parse(line).map_err(|_| problem)?,
             };
         }
@@ -98,7 +104,7 @@ impl Conversation {
         }
     }
 
-    /// Resumes the run until the caller must execute the nodes, or until the run ends.
+    /// Resumes the run until it ends or needs output from the caller's nodes. Returns the line to send to the caller.
     fn resume(&mut self, mut suspended: SuspendedRun) -> Result<String, String> {
         let mut cx = Context::from_waker(Waker::noop());
         if let Poll::Ready(response) = suspended.run.as_mut().poll(&mut cx) {
@@ -150,6 +156,7 @@ impl Request {
         })
     }
 
+    /// Validates the request and fills in its defaults.
     fn resolve(&self) -> Result<Resolved, String> {
         if self.run_request.own && self.shrunk.is_some() {
             return Err("shrunk cannot be used with own nodes".to_owned());

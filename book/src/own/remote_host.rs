@@ -1,5 +1,7 @@
-//! A host is the part of the simulator that executes nodes. This host delegates that job to the *caller*, the program
-//! (such as a web page) that talks to the simulator through a `Conversation`.
+//! Defines a host that runs its nodes in another program.
+//!
+//! A *host* is the part of the simulator that executes nodes. `RemoteHost` delegates this work to the *caller*: the
+//! program, such as a web page, that drives the simulator through the `Conversation` API.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -12,16 +14,16 @@ use eddy_bench::host::{Event, Host, StderrLine};
 use eddy_bench::seed::Seed;
 use serde::{Deserialize, Serialize};
 
-/// The maximum number of round trips to the caller at one instant of virtual time. Nodes that need more are
-/// assumed to be in a message loop.
+/// The maximum number of round trips to the caller at one instant of virtual time. If this limit is exceeded, the host
+/// assumes that the nodes are stuck in an endless message loop.
 const MAX_ROUND_TRIPS_PER_INSTANT: u32 = 10_000;
 
-/// The events for the nodes at one instant.
+/// The events that the nodes must process at one instant of virtual time.
 #[derive(Debug, Serialize)]
 pub struct EventBatch {
     /// The time since the cluster started, in microseconds.
     pub at: u64,
-    /// The events, each with its node's index. Timers that are due fire after these events.
+    /// The events, as `(node index, event)` pairs. Any timers that are due fire after these events.
     pub nodes: Vec<(usize, NodeEvent)>,
 }
 
@@ -31,7 +33,7 @@ pub struct EventBatch {
 pub enum NodeEvent {
     /// The node starts with empty memory and this random seed.
     Start(u64),
-    /// The node receives a message.
+    /// The node receives a message, which is one line of input.
     Line(String),
     /// The node is killed.
     Kill,
@@ -47,16 +49,17 @@ pub enum NodeEvent {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeOutput {
-    /// The messages that the nodes sent, each with its node's index.
+    /// The messages that the nodes sent, as `(node index, line)` pairs.
     #[serde(default)]
     pub lines: Vec<(usize, String)>,
-    /// The lines that the nodes logged, each with its node's index.
+    /// The log output of the nodes, as `(node index, line)` pairs.
     #[serde(default)]
     pub log: Vec<(usize, String)>,
-    /// The nodes that exited on their own, each with the reason.
+    /// The nodes that exited on their own, as `(node index, reason)` pairs.
     #[serde(default)]
     pub ended: Vec<(usize, String)>,
-    /// When the next timer of any node is due, in microseconds since the cluster started, or `None` if no timer is set.
+    /// The deadline of the earliest timer on any node, in microseconds since the cluster started. `None` if no timer is
+    /// set.
     #[serde(default)]
     pub wake: Option<u64>,
 }
@@ -68,20 +71,20 @@ pub(super) struct Mailbox {
     pub output: Option<NodeOutput>,
 }
 
-/// A host whose nodes are executed by the caller, through a [`Mailbox`].
+/// A host that lets the caller execute the nodes. The two communicate through a [`Mailbox`].
 pub(super) struct RemoteHost {
     mailbox: Rc<RefCell<Mailbox>>,
     seed: Seed,
-    /// The number of times that any node has started. It is used to derive a different seed for each start.
+    /// The total number of node starts so far. The host derives a different seed for each start from this count.
     start_count: u64,
     now: Duration,
-    /// The events for the nodes that have not been sent to the caller yet.
+    /// The events that the host has not sent to the caller yet, as `(node index, event)` pairs.
     unsent_events: Vec<(usize, NodeEvent)>,
     /// Whether the host is waiting for the nodes' output. Virtual time does not advance until the output arrives.
     is_awaiting_output: bool,
-    /// The nodes' messages and exits that have not been returned to the simulator yet.
+    /// The messages and node exits that the caller has reported, but that `poll_wait` has not returned yet.
     output_events: VecDeque<Event>,
-    /// When the next timer of any node is due.
+    /// The deadline of the earliest timer on any node.
     next_timer: Option<Duration>,
     stderr: Vec<StderrLine>,
     /// The number of round trips to the caller at the current instant.
@@ -109,7 +112,7 @@ impl RemoteHost {
         Ok(())
     }
 
-    /// Sends the pending events to the caller.
+    /// Sends `unsent_events` to the caller.
     fn send_events(&mut self) -> Result<()> {
         self.round_trips += 1;
         if self.round_trips > MAX_ROUND_TRIPS_PER_INSTANT {

@@ -1,9 +1,12 @@
-//! Searches for a small attack, a sequence of operations and faults that overwrites a committed log entry.
+//! Searches for a small *attack*: a sequence of operations and faults that makes a node overwrite a committed log
+//! entry.
 //!
-//! A lesson pins its attack in `lesson.toml`, so that a replay needs only one run and every implementation is tested
-//! against the same attack. This search finds a replacement when a code change breaks the pinned attack. For each seed,
-//! it runs the *adversary*, a nemesis that adapts its faults to the run. If an entry is overwritten, the search
-//! *shrinks* the run by removing the operations and faults that are not needed.
+//! Each lesson that shows an attack records it in `lesson.toml`. A replay therefore needs only one run, and all node
+//! implementations face the same attack. If a code change breaks the recorded attack, this search finds a replacement.
+//!
+//! For each seed, the search simulates a run with the *adversary*, a nemesis that watches the cluster to choose its
+//! faults. If an entry is overwritten, the search *shrinks* the run: it removes the operations and faults that the
+//! attack does not need.
 
 use anyhow::{Error, ensure};
 use eddy_bench::simulation::{Reduction, Run, shrink_replays};
@@ -29,8 +32,7 @@ struct Attack {
     seed: u64,
     /// The operations and faults that remain after shrinking.
     reduction: Reduction,
-    /// The number of operations plus the number of the adversary's actions. Smaller attacks are easier to follow in the
-    /// book.
+    /// The total number of client operations and adversary moves. Smaller attacks are easier to follow in the book.
     size: usize,
 }
 
@@ -38,8 +40,7 @@ struct Attack {
 ///
 /// # Errors
 ///
-/// Returns an error if the run cannot be simulated, or if no seed gives an attack that produces the verdicts that the
-/// lesson expects.
+/// Returns an error if a simulation fails, or if no seed yields a suitable attack (see `find_attack`).
 pub(super) fn suggest_replacement(
     challenge: &str,
     lesson_run: &LessonRun,
@@ -65,8 +66,10 @@ pub(super) fn suggest_replacement(
     ))
 }
 
-/// Runs and shrinks the attack for `seed`. Returns the result only if it overwrites a committed entry and every step
-/// (node implementation) gets the verdict that the lesson expects.
+/// Searches for an attack with one seed, and shrinks it. Returns `None` if the seed yields no suitable attack.
+///
+/// A suitable attack overwrites a committed entry. It must also produce the expected verdict for each *step* (node
+/// implementation) that the lesson tests with it.
 fn find_attack(
     challenge: &str,
     lesson_run: &LessonRun,
@@ -91,6 +94,7 @@ fn find_attack(
     let Some(reduction) = smallest.map(|smallest| smallest.reduction) else {
         return Ok(None);
     };
+    // Each claim names a step and the verdict that the lesson expects for that step.
     for claim in lesson_run.claims() {
         if simulate(&claim.step, &reduction)?.verdict().name() != claim.expect {
             return Ok(None);

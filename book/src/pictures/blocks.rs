@@ -1,13 +1,15 @@
 //! Rewrites the fenced code blocks of a README, and finds the `make lesson-NAME` commands in its text.
 
-/// The prefix of every command that replays one of a lesson's simulated runs.
+/// The prefix of the `make` commands that replay a run. A *run* is a named simulation in a lesson.
 const COMMAND_PREFIX: &str = "make lesson-";
 
-/// A command that replays a run.
+/// A parsed `make lesson-NAME` command.
 #[derive(Debug, PartialEq)]
 pub(super) struct Command<'a> {
+    /// The value of `RUN=`, which names the run to replay.
     pub run: &'a str,
-    /// The value of `STEP=`, which selects a step (node implementation) other than the run's default.
+    /// The value of `STEP=`, which selects a step (one of the lesson's node implementations). If it is `None`, the run
+    /// uses its default step.
     pub step: Option<&'a str>,
 }
 
@@ -29,7 +31,7 @@ impl<'a> Command<'a> {
     }
 }
 
-/// Returns the text of every command that replays a run, whether it is inline or in a block.
+/// Returns the text of every `make lesson-NAME` command in the README, both in inline code and in fenced blocks.
 pub(super) fn commands(readme: &str) -> impl Iterator<Item = &str> {
     readme.match_indices(COMMAND_PREFIX).map(|(start, _)| {
         let rest = &readme[start..];
@@ -39,8 +41,8 @@ pub(super) fn commands(readme: &str) -> impl Iterator<Item = &str> {
 
 /// Replaces the content of fenced blocks.
 ///
-/// `generate` receives the info string (the text after the opening fence) and the content of each block. It returns the
-/// new content without a final line break, or `None` to keep the block.
+/// `generate` is called for each block with two arguments: the info string (the text after the opening fence) and the
+/// content. It returns the new content without a final line break, or `None` to leave the block unchanged.
 pub(super) fn rewrite(
     readme: &str,
     mut generate: impl FnMut(&str, &str) -> Result<Option<String>, String>,

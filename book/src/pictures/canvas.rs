@@ -1,5 +1,5 @@
-//! The common layout of the lessons' space-time diagrams: a background card, one horizontal lane per node, and a linear
-//! time axis.
+//! The layout that all of the lessons' space-time diagrams share: a rounded background rectangle, one horizontal lane
+//! per node, and a linear time axis.
 
 use std::ops::RangeInclusive;
 
@@ -13,12 +13,12 @@ const WIDTH: f64 = 960.0;
 pub(super) const LEFT: f64 = 118.0;
 /// The x coordinate at which the lanes end.
 pub(super) const RIGHT: f64 = WIDTH - 36.0;
-/// The space below the last lane, for time labels and the legend.
+/// The height of the bottom margin, which holds the time labels and the legend below the last lane.
 const BOTTOM_MARGIN: f64 = 92.0;
 /// Half the height of the bar that shows a node's state.
 pub(super) const HALF_BAR_HEIGHT: f64 = 14.0;
 
-/// The geometry of the lanes. Time runs to the right, `first` is the y coordinate of the first lane, and `pitch` is the
+/// The geometry of the lanes. Time runs to the right. `first` is the y coordinate of the first lane, and `pitch` is the
 /// distance between lanes. `LANES.across(index)` returns a lane's y coordinate.
 pub(super) const LANES: Lanes = Lanes {
     time: TimeAxis::Right,
@@ -61,7 +61,8 @@ impl Canvas {
         OnLane { lane, along }
     }
 
-    /// Draws labeled time ticks. They are at least 10 ms apart, and the spacing grows with the picture's duration.
+    /// Draws labeled ticks on the time axis. The ticks are at least 10 ms apart, and further apart in a picture that
+    /// covers more time.
     pub fn draw_time_ticks(&mut self) {
         let (start, end) = (*self.span.start(), *self.span.end());
         let spacings_us = [
@@ -81,7 +82,7 @@ impl Canvas {
         }
     }
 
-    /// Draws a lane with its name, and a note below the name.
+    /// Draws a lane and its name. `note` appears below the name.
     pub fn draw_lane(&mut self, lane: usize, name: &str, note: &str) {
         LANES.lane(&mut self.svg, lane, LEFT - 12.0..RIGHT);
         let y = LANES.across(lane);
@@ -90,8 +91,8 @@ impl Canvas {
         self.svg.text("small", (16.0, y + 19.0), note);
     }
 
-    /// Draws a message that never reached lane `to`, as a line that stops short of that lane. If `is_crossed` is set,
-    /// the line ends in a cross. Returns the position of the line's end.
+    /// Draws a lost message. Its line stops short of lane `to`, and ends in a cross if `is_crossed` is set. Returns the
+    /// position of the line's end.
     pub fn draw_lost_message(
         &mut self,
         class: &str,

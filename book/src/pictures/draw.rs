@@ -1,5 +1,6 @@
-//! Draws how a value propagates through the cluster. Each node is a horizontal *lane*, and time runs to the right. A
-//! bar on a lane shows whether the node has the value, is waiting to forward it, or never gets it.
+//! Draws a picture of one value spreading through the cluster. Each node is a horizontal *lane*, and time runs to the
+//! right. A bar on a lane shows whether the node has the value, is waiting to forward it, or never gets it. The CSS
+//! classes for these three cases are `has`, `waits` and `never`.
 
 use super::canvas::{Canvas, HALF_BAR_HEIGHT, LANES, LEFT, RIGHT};
 use super::scene::{Lane, Message, Role, Scene};
@@ -8,7 +9,8 @@ use super::scene::{Lane, Message, Role, Scene};
 const CHAR_WIDTH: f64 = 8.6;
 /// The approximate width of a bold character, in pixels.
 const BOLD_CHAR_WIDTH: f64 = 9.8;
-/// A node's wait between receiving and forwarding the value is drawn only if it lasts at least this many microseconds.
+/// The shortest forwarding delay that the picture shows, in microseconds. A forwarding delay lasts from when a node
+/// receives the value until the node forwards it.
 const MIN_WAIT_US: i64 = 20_000;
 
 /// Returns the picture as a standalone SVG document.
@@ -116,6 +118,7 @@ impl Drawing<'_> {
             let endpoints = [source, canvas.point_on_lane(message.to, received_at)];
             LANES.message(&mut canvas.svg, class, endpoints, LEFT..RIGHT);
         } else if message.role == Role::CarriesValue {
+            // Only a lost message that carried the value ends in a cross.
             canvas.draw_lost_message("lost", source, message.to, true);
         } else {
             canvas.draw_lost_message(class, source, message.to, false);
@@ -152,7 +155,8 @@ impl Drawing<'_> {
     }
 }
 
-/// Returns the time at which the node forwarded the value, if the node waited at least [`MIN_WAIT_US`] before doing so.
+/// Returns the time at which the node forwarded the value. Returns `None` if the node never forwarded the value, or
+/// waited less than [`MIN_WAIT_US`].
 fn delayed_forward_time(lane: &Lane) -> Option<i64> {
     let (received_at, forwarded_at) = (lane.received_at?, lane.forwarded_at?);
     (forwarded_at - received_at >= MIN_WAIT_US).then_some(forwarded_at)

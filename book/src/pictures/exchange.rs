@@ -1,5 +1,5 @@
-//! Draws the messages that nodes, services and clients exchange during a short interval. Each node or service is a
-//! horizontal *lane*, and time runs to the right.
+//! Draws a picture for a lesson: the messages that nodes, services and clients exchange during a short interval. Each
+//! node or service has a horizontal line, called its *lane*, and time runs to the right.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -27,30 +27,38 @@ const REPLY_LABEL_CLASSES: &str = "waits-text halo";
 /// The CSS classes of the label on a lost message.
 const LOST_LABEL_CLASSES: &str = "never-text halo";
 
-/// The picture's specification in `lesson.toml`.
+/// The specification of a picture, as written in a `[run.exchange]` table of `lesson.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Exchange {
+    /// The name of the SVG file.
     pub file: String,
     /// The picture's alt text.
     pub title: String,
-    /// The nodes and services, from top to bottom. Any text after the name, as in `n0 the leader`, is drawn as a note
-    /// below the name.
+    /// The names of the nodes and services, from top to bottom. An entry can have a note after the name. For example,
+    /// `n0 the leader` draws the note "the leader" below the name `n0`.
     lanes: Vec<String>,
-    /// The start time of the picture, in seconds since the history began.
+    /// The start time of the picture, in seconds since the start of the run's history.
     #[serde(rename = "from")]
     start_secs: f64,
     /// The duration that the picture covers, in milliseconds.
     #[serde(rename = "until-ms")]
     duration_ms: u32,
-    /// The message labels, as pairs of a condition and a template. The first matching pair applies, and a message
-    /// without a label is drawn faintly.
+    /// The rules for labeling messages. Each rule is a pair of a condition and a template. The first rule whose
+    /// condition matches a message provides the label. A message that matches no rule is drawn faintly, without a
+    /// label.
     ///
-    /// A condition is a message type, a [pointer](Json::pointer) to a field that must exist, or a pointer and a value:
-    /// `/key=a`. In a template, a pointer in braces is replaced by the field: `["write", "write {/value}"]`.
+    /// A condition has one of three forms. A message type, such as `write`, matches the messages of that type. A
+    /// [JSON pointer](Json::pointer), such as `/key`, matches if the body has that field. A pointer with a value, such
+    /// as `/key=a`, matches if the field has that value.
+    ///
+    /// A template can contain pointers in braces, as in `write {/value}`. Each pointer is replaced by the value of its
+    /// field.
     texts: Vec<(String, String)>,
-    /// Selects a node state to draw as a bar. The tuple holds a JSON pointer into the node's [reported
-    /// state](glomers::Context::show), the value to match (`{}` is replaced by the node's name), and a label template.
+    /// Selects a node state to draw as a bar on the node's lane. The tuple holds a JSON pointer, an expected value and
+    /// a label template. The pointer selects a field of the state that the node [reports](glomers::Context::show), and
+    /// the bar is drawn while that field has the expected value. In the expected value, `{}` stands for the node's
+    /// name.
     state: Option<(String, String, String)>,
 }
 
@@ -84,7 +92,7 @@ impl Exchange {
         }
         drawing.draw_state_bars(run);
         drawing.draw_fault_bars(run);
-        // Labels are drawn last, on top of all arrows.
+        // Draw the unlabeled arrows first, then the labeled arrows, and finally the labels on top of all arrows.
         let mut labels = Vec::new();
         for is_labeled in [false, true] {
             for row in &table.rows {
@@ -122,7 +130,7 @@ fn fill_template(template: &str, body: &Json) -> String {
     {
         let field = match body.pointer(pointer) {
             Some(Json::String(text)) => text.clone(),
-            // Remove the quotes, which would take up most of a typical list.
+            // Remove the quotation marks, which would take up most of the space in a list of short strings.
             Some(field) => field.to_string().replace('"', ""),
             None => "nothing".to_owned(),
         };
@@ -139,7 +147,7 @@ type Label = (&'static str, (f64, f64), String);
 struct Drawing<'a> {
     exchange: &'a Exchange,
     table: &'a MessageTable,
-    /// The start time of the picture, in microseconds since the history began.
+    /// The start time of the picture, in microseconds since the start of the run's history.
     origin_us: i64,
     canvas: Canvas,
     /// The index of each lane, keyed by endpoint name.
@@ -149,7 +157,8 @@ struct Drawing<'a> {
 }
 
 impl Drawing<'_> {
-    /// Draws a message between two lanes, or between a client and a lane. Returns its label, if any.
+    /// Draws a message between two lanes as an arrow, and a message to or from a client as a dot on the node's lane.
+    /// Does not draw the message's label, but returns it, if there is one.
     fn draw_message(&mut self, row: &MessageRow, text: Option<String>) -> Option<Label> {
         let sent_us = row.sent_us - self.origin_us;
         let received_us = row.received_us.map(|time_us| time_us - self.origin_us);
@@ -199,8 +208,9 @@ impl Drawing<'_> {
                     self.canvas.point_on_lane(to, received_us),
                 ];
                 LANES.message(&mut self.canvas.svg, class, ends, LEFT..RIGHT);
-                // The label normally goes at the arrow's midpoint. Move it toward the sender if the midpoint lies on a
-                // lane, or if there are only two lanes, because the arrows then cross in the middle.
+                // The label normally goes at the arrow's midpoint. That spot is crowded if it lies on a lane. It is
+                // also crowded if there are only two lanes, because the arrows then cross in the middle. In both cases,
+                // move the label toward the sender.
                 let is_midpoint_crowded =
                     from.abs_diff(to) % 2 == 0 || self.lane_indexes.len() == 2;
                 let fraction = if is_midpoint_crowded { 0.3 } else { 0.5 };
@@ -211,7 +221,8 @@ impl Drawing<'_> {
         }
     }
 
-    /// Returns the position of a label above a lane. The last lane's labels go below it, away from its messages.
+    /// Returns the position of the label for a dot on a lane. The label normally goes above the lane. For the bottom
+    /// lane it goes below, where there are no arrows.
     fn label_position(&self, lane: usize, x: f64) -> (f64, f64) {
         let is_last = lane + 1 == self.lane_indexes.len();
         let distance = if is_last {
@@ -222,7 +233,7 @@ impl Drawing<'_> {
         (x - 6.0, LANES.across(lane) + distance)
     }
 
-    /// Draws a bar for each interval during which a fault affects a node.
+    /// Draws a bar for each interval during which a fault affects a node. Partitions are drawn separately.
     fn draw_fault_bars(&mut self, run: &Run) {
         for fault in fault_intervals(run.history()) {
             let [start_us, end_us] =
@@ -253,7 +264,7 @@ impl Drawing<'_> {
             return;
         };
         let faults = fault_intervals(run.history());
-        // Collect the node, kind, start and end of each fault.
+        // Collect a tuple `(node, fault name, start, end)` for each fault and each affected node.
         let outages = faults.iter().flat_map(|fault| {
             let [start_us, end_us] = [fault.from, fault.to].map(|time| time.as_micros() as i64);
             let nodes = fault.nodes.iter();
@@ -276,12 +287,14 @@ impl Drawing<'_> {
                     .is_some_and(|field| *field == *expected_value);
                 (time_us, is_match.then(|| fill_template(template, &state)))
             });
-            // Each change has a time and the label of the bar from then on, or `None` if there is no bar.
+            // Each change holds a time and the bar's label from that time on. A label of `None` means that there is no
+            // bar.
             let mut changes: Vec<(i64, Option<String>)> = reports.collect();
             for &(_, fault, start_us, end_us) in outages.iter().filter(|(node, ..)| *node == name) {
                 let previous_change = changes.iter().rfind(|(time_us, _)| *time_us <= start_us);
                 let previous_text = previous_change.and_then(|(_, text)| text.clone());
-                // Both faults end the bar. After a pause the bar resumes, because a paused node keeps its state.
+                // A kill or a pause ends the bar. The bar continues after a pause, because a paused node keeps its
+                // state.
                 match fault {
                     "kill" => changes.push((start_us, None)),
                     "pause" => changes.extend([(start_us, None), (end_us, previous_text)]),
@@ -331,7 +344,8 @@ impl Drawing<'_> {
     }
 }
 
-/// Returns whether a message body matches a condition: a type, a pointer, or `pointer=value`.
+/// Returns whether a message body matches a condition. The condition is a message type, a JSON pointer, or
+/// `pointer=value`.
 fn matches_condition(condition: &str, body: &Json) -> bool {
     match condition.split_once('=') {
         Some((pointer, value)) => body.pointer(pointer).is_some_and(|field| match field {

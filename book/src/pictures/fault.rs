@@ -1,5 +1,4 @@
-//! Draws faults, and the links that they cut, in space-time diagrams. Each node is a horizontal *lane*, and time runs
-//! to the right.
+//! Draws faults in space-time diagrams, where each node is a horizontal *lane* and time runs to the right.
 
 use std::ops::RangeInclusive;
 
@@ -8,18 +7,21 @@ use eddy_bench::trace::fault_intervals;
 
 use super::canvas::{Canvas, LANES, LEFT, RIGHT};
 
-/// An injected fault. Times are in microseconds, relative to time zero of the picture.
+/// An injected fault. Times are in microseconds since the picture's time zero.
 pub(super) struct Fault {
     name: String,
     start_us: i64,
     end_us: i64,
-    /// The partition lines to draw. Each entry holds the index of the lane above the line, and a label.
+    /// The lines that separate adjacent lanes during a partition. Each pair holds the index of the upper lane and the
+    /// line's label.
     partition_lines: Vec<(usize, &'static str)>,
 }
 
 impl Fault {
-    /// Returns the faults that overlap `span`, the time interval of the picture. `lanes` names the nodes from top to
-    /// bottom. `origin_us` is the time in the history that corresponds to time zero of the picture.
+    /// Returns the faults that are active during `span`.
+    ///
+    /// `lanes` names the nodes from top to bottom. `origin_us` is the time in the run's history that the picture shows
+    /// as zero. `span` is the picture's time range, in microseconds relative to that zero.
     pub fn overlapping(
         run: &Run,
         lanes: &[&str],
@@ -69,6 +71,7 @@ impl Fault {
         );
         for &(lane, label) in &self.partition_lines {
             LANES.partition_line(&mut canvas.svg, lane, start_x..end_x);
+            // Put the label just above the line, which runs halfway between the two lanes.
             let position = (end_x - 10.0, LANES.across(lane) + LANES.pitch / 2.0 - 8.0);
             canvas.svg.text("fault-text end halo", position, label);
         }

@@ -2,13 +2,15 @@
 
 use std::ops::Range;
 
-/// The keywords that declare an item. `type` is omitted because it would make the name `Request` ambiguous: the source
-/// of a typical node has both `enum Request` and `type Request = Request;`.
+/// The keywords that declare an item. The keyword `type` is omitted, because the source of a typical node has both
+/// `enum Request` and `type Request = Request;`. The name `Request` would then match two items.
 const KEYWORDS: [&str; 5] = ["fn", "struct", "enum", "trait", "const"];
 
-/// Returns the item called `name`, with its doc comment and attributes, and without its outer indentation.
+/// Returns the source text of the item called `name`, including its doc comment and attributes. The text is unindented
+/// so that the item starts in the first column.
 ///
-/// `Type::name` looks only in the `impl` blocks of that type or trait. Unit tests are ignored.
+/// If `name` has the form `Owner::item`, only the `impl` blocks of the type or trait `Owner` are searched. The `tests`
+/// module is never searched.
 pub(super) fn extract(source: &str, name: &str) -> Result<String, String> {
     let lines: Vec<&str> = source.lines().collect();
     let tests_start = lines

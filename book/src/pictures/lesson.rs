@@ -1,7 +1,9 @@
-//! Runs a lesson's scenarios, checks its claims, and generates its pictures and the generated parts of its README.
+//! Runs a lesson's scenarios, checks the lesson's claims, draws its pictures, and updates the generated parts of its
+//! README.
 //!
-//! A lesson's `lesson.toml` defines scenarios in its `[[run]]` tables. A *claim* states the expected verdict and output
-//! of one scenario with one *step* (node implementation).
+//! Each `[[run]]` table in `lesson.toml` defines one scenario, which the code calls a *run*. A *step* is one of the
+//! lesson's node implementations. A *claim* states the verdict and the output that are expected when a given step runs
+//! in a given scenario.
 
 use std::collections::BTreeMap;
 use std::convert::identity;
@@ -17,15 +19,16 @@ use super::spec::{Claim, LessonRun, Spec};
 use super::{attack, draw, items, metrics};
 use crate::network::Network;
 
-/// If any run of a lesson delivers messages independently instead of using Maelstrom's network model, the README must
-/// disclose that with this phrase.
+/// A phrase that the README must contain if any of the lesson's runs uses `Network::Independent`. On that network, each
+/// message arrives after its own latency. On Maelstrom's network, a message also delays later messages to the same
+/// node.
 const INDEPENDENT_DELIVERY_PHRASE: &str = "delivered independently";
 
 /// The expected contents of a lesson's files.
 pub struct Lesson {
     /// The README, with current metrics, output and code excerpts.
     pub readme: String,
-    /// The name and the content of each picture.
+    /// The file name and the SVG text of each picture.
     pub pictures: Vec<(String, String)>,
     /// One line of metrics for each run.
     pub figures: Vec<String>,
@@ -35,13 +38,13 @@ pub struct Lesson {
 type Reports = BTreeMap<(String, String), Report>;
 
 impl Lesson {
-    /// Simulates the runs of the challenge in this folder. Returns `None` if the folder has no `lesson.toml`.
+    /// Simulates the runs of the lesson in `folder`. Returns `None` if the folder has no `lesson.toml`.
     ///
     /// # Errors
     ///
-    /// Returns an error if a run cannot be simulated, or if its result differs from what `lesson.toml` claims. It is
-    /// also an error if the README refers to missing code, or has a command with no expected verdict in `lesson.toml`.
-    /// The message has one paragraph per problem.
+    /// Returns an error if a run cannot be simulated, or if its result differs from what `lesson.toml` claims. Also
+    /// returns an error if the README refers to missing code, or shows a command that no claim covers. The error
+    /// message has one paragraph per problem.
     pub fn of(folder: &Path) -> Result<Option<Lesson>, String> {
         if !folder.join("lesson.toml").exists() {
             return Ok(None);
@@ -77,8 +80,9 @@ impl Lesson {
                     )),
                 }
             }
-            // A run with an `overwrite` picture replays a stored fault sequence, which code changes can break. If its
-            // claims failed, search for a new sequence.
+            // `run.overwrite` is a picture that shows how a committed log entry gets overwritten. A run with such a
+            // picture replays a stored sequence of faults, and after a code change that sequence may no longer have the
+            // same effect. If the run's claims failed, search for a new sequence.
             if run.overwrite.is_some() && problems.len() > previous_problem_count {
                 problems.push(attack::suggest_replacement(challenge, run).unwrap_or_else(identity));
             }
@@ -99,9 +103,9 @@ impl Lesson {
         self.readme.replace('\n', " ").contains(phrase)
     }
 
-    /// Runs the scenario with the claim's step, checks the verdict and output against the claim, and updates the README
-    /// sentences that quote its metrics. For the scenario's default step, also records the metrics and draws the
-    /// pictures.
+    /// Runs the scenario with the claim's step, and checks the verdict and the output against the claim. Updates the
+    /// metrics in the README sentences that `claim.says` lists. If the claim is about the scenario's default step
+    /// (`run.step`), also records the metrics and draws the pictures.
     fn check_claim(
         &mut self,
         challenge: &str,
@@ -158,8 +162,8 @@ impl Lesson {
         Ok(())
     }
 
-    /// Regenerates the README's code and output blocks. Fails if a `make lesson-NAME` command in the README has no
-    /// claim.
+    /// Regenerates the README's fenced blocks of code and console output, and checks that its JSON blocks parse. Fails
+    /// if the README shows a `make lesson-NAME` command that no claim covers.
     fn fill_blocks<'r>(
         &mut self,
         folder: &Path,

@@ -1,5 +1,5 @@
-//! Draws a request and its reply as the JSON lines that a node reads and writes, and connects the values that appear in
-//! both lines.
+//! Draws two lines of JSON: a request that a node reads, and the reply that the node writes. If a value appears in both
+//! lines, a connector joins the two occurrences.
 
 use std::ops::Range;
 
@@ -18,13 +18,14 @@ const STYLE: &str = concat!(
 
 /// The CSS class of the box around a value that appears in both lines.
 const VALUE_BOX_CLASS: &str = "has";
-/// The CSS class of the line that connects two such boxes.
+/// The CSS class of the connector between two such boxes.
 const CONNECTOR_CLASS: &str = "carries";
 
 const WIDTH: f64 = 960.0;
 const HEIGHT: f64 = 208.0;
 const LEFT: f64 = 24.0;
-/// The width of one character, in pixels. Each line is stretched so that its characters have this width in any font.
+/// The width of one character, in pixels. The JSON text is stretched so that its characters have this width in any
+/// font.
 const CHAR_WIDTH: f64 = 9.0;
 /// The y coordinates of the text baselines for the request and the reply.
 const BASELINES: [f64; 2] = [62.0, 162.0];
@@ -68,8 +69,8 @@ fn parse_body(table: &MessageTable, row: &MessageRow) -> Json {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }
 
-/// Returns the byte ranges of the field values in a JSON line. For a nested object, returns the values inside it rather
-/// than the object.
+/// Returns the byte ranges of the field values in a JSON line. A nested object gets no range, but the values inside it
+/// do.
 fn value_ranges(line: &str) -> Vec<Range<usize>> {
     let mut ranges = Vec::new();
     let mut offset = 0;

@@ -1,6 +1,7 @@
-//! Draws the replicated logs of several nodes at selected times. A node without a log reports its stored values
-//! instead, and they are drawn like committed entries. An entry is drawn as an outline while the node considers it
-//! uncommitted, and filled once it is committed.
+//! Draws the replicated logs of several nodes at selected times. Each entry is a box. The box is an outline while the
+//! node considers the entry uncommitted, and is filled afterward.
+//!
+//! Some nodes keep no log, and report their stored values instead. Those values are drawn like committed entries.
 
 use eddy_bench::simulation::Run;
 use eddy_bench::svg::{Svg, px};
@@ -22,24 +23,24 @@ const COMMITTED_CLASS: &str = "safe";
 const COMMITTED_TEXT_CLASSES: &str = "safe-text middle";
 /// The CSS class of an uncommitted entry's box.
 const UNCOMMITTED_CLASS: &str = "entry";
-/// The CSS class of the label for a node that is down.
+/// The CSS class of the label "dead", which marks a node that is down.
 const DEAD_LABEL_CLASS: &str = "never-text";
 
 const WIDTH: f64 = 960.0;
 /// The width of the column of node names.
 const NAME_COLUMN_WIDTH: f64 = 74.0;
-/// The space above the first node. It has room for a two-line caption over each column.
+/// The space above the first node's row. A two-line caption fits into this space.
 const TOP_MARGIN: f64 = 70.0;
 /// The height of a line of text.
 const LINE_HEIGHT: f64 = 21.0;
-/// The vertical distance between two nodes.
+/// The vertical distance between the rows of two nodes.
 const ROW_SPACING: f64 = 74.0;
 /// The space below the last node, for the legend.
 const BOTTOM_MARGIN: f64 = 44.0;
 /// The minimum width and height of an entry's box.
 const MIN_ENTRY_SIZE: (f64, f64) = (56.0, 32.0);
 const ENTRY_GAP: f64 = 6.0;
-/// The width of one character, including its share of the padding.
+/// The width of an entry's box per character of text. This includes some padding.
 const CHAR_WIDTH: f64 = 12.0;
 
 /// The picture's specification in `lesson.toml`.
@@ -49,12 +50,13 @@ pub(super) struct Logs {
     pub file: String,
     /// The picture's alt text.
     pub title: String,
-    /// The nodes from top to bottom.
+    /// The names of the nodes to draw, one per row, from top to bottom.
     pub lanes: Vec<String>,
-    /// The snapshots to show, one per column. Each has a time, in seconds since the history began, and a caption.
+    /// The moments to draw, one per column. Each is a pair of a time (in seconds since the history began) and a
+    /// caption.
     pub moments: Vec<(f64, String)>,
-    /// If set, each log is drawn starting at this index, with the term of each entry. Otherwise the last entries of
-    /// each log are drawn.
+    /// The first log index to draw. If this is set, each entry is also labeled with its term. If it is `None`, the
+    /// picture shows the end of each log.
     pub from_index: Option<usize>,
 }
 
@@ -64,6 +66,7 @@ impl Logs {
         let caption_line_counts = self.moments.iter().map(|(_, text)| text.lines().count());
         let top = TOP_MARGIN
             + LINE_HEIGHT * caption_line_counts.max().unwrap_or(0).saturating_sub(2) as f64;
+        // If `from_index` is set, each row needs an extra line for the terms.
         let row_spacing = ROW_SPACING + self.from_index.map_or(0.0, |_| LINE_HEIGHT);
         let height = top + row_spacing * self.lanes.len() as f64 + BOTTOM_MARGIN;
         let attributes = [
@@ -81,6 +84,7 @@ impl Logs {
                 let x = NAME_COLUMN_WIDTH + column_width * column as f64;
                 match state_at(run, node, *time_secs)? {
                     Some(state) => {
+                        // `committed` is the commit index, which only a node with a log reports.
                         has_logs |= state.committed.is_some();
                         self.draw_state(&mut svg, &state, (x, y), column_width - 16.0);
                     }
@@ -108,7 +112,7 @@ impl Logs {
         let is_leader = ["leader", "primary"].contains(&&*state.role);
         let class = if is_leader { "small leads" } else { "small" };
         svg.text(class, (x, y + 10.0), &state.role_in_term());
-        // Skip the no-op entries with which leaders begin their terms. They have no text.
+        // Skip entries without text. These are the no-ops that leaders append at the start of a term.
         let entries: Vec<(usize, &Entry)> = state
             .entries_from(self.from_index.unwrap_or(1))
             .filter(|(_, entry)| !entry.text().is_empty())
@@ -125,7 +129,7 @@ impl Logs {
         for (position, (index, entry)) in
             entries[hidden_count..].iter().take(max_visible).enumerate()
         {
-            // A node without a log has no commit index.
+            // A node without a log reports no commit index. All its values are drawn as committed.
             let is_committed = state.committed.is_none() || state.is_committed(*index);
             let (box_class, text_class) = if is_committed {
                 (COMMITTED_CLASS, COMMITTED_TEXT_CLASSES)

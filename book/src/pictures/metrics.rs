@@ -1,14 +1,15 @@
-//! Computes a run's metrics, and updates the README sentences that quote them.
+//! Computes the metrics of a simulated run. The lessons' READMEs quote some of these metrics, and this module updates
+//! the quoted numbers.
 
 use std::ops::Range;
 
 use eddy_bench::metrics::Metrics;
 use eddy_bench::simulation::Run;
 
-/// Metrics with their names, such as `msgs/op` or `lost-count`, in the order in which Eddy prints them.
+/// Metrics as `(name, value)` pairs, in the order in which the test harness prints them. An example name is `msgs/op`.
 type MetricList = [(String, f64)];
 
-/// Returns the run's metrics. These are the same metrics that a test suite can set targets for.
+/// Returns the run's metrics. These are the metrics that a test suite compares with its target values.
 pub(super) fn compute(run: &Run) -> Vec<(String, f64)> {
     let metrics = Metrics::read(&run.results().to_edn(), run.history());
     metrics
@@ -28,8 +29,9 @@ pub(super) fn format_line(run_name: &str, metrics: &MetricList) -> String {
 
 /// Finds the sentence in `text` that matches `template`, and updates its numbers.
 ///
-/// The template has metric names in braces. A metric whose name is prefixed with `~` is rounded to one decimal place.
-/// Any space in the template also matches a line break.
+/// In the template, a metric name in braces stands for a number, as in `costs {msgs/op} messages`. A `~` before the
+/// name, as in `{~msgs/op}`, rounds the number to one decimal place. A space in the template matches a space or a line
+/// break in `text`.
 ///
 /// # Errors
 ///
@@ -94,7 +96,8 @@ fn split_template(template: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
     }
 }
 
-/// Matches `literals`, separated by numbers, at offset `start` of `text`. Returns the byte ranges of the numbers.
+/// Checks whether the text at offset `start` consists of `literals`, with a number between each literal and the next.
+/// If so, returns the byte ranges of those numbers.
 fn match_numbers(text: &str, start: usize, literals: &[&str]) -> Option<Vec<Range<usize>>> {
     let mut offset = start + match_prefix(literals[0], &text[start..])?;
     let mut ranges = Vec::new();
@@ -113,7 +116,7 @@ fn match_numbers(text: &str, start: usize, literals: &[&str]) -> Option<Vec<Rang
         .then_some(ranges)
 }
 
-/// Returns the length of `prefix` if `text` starts with it. A line break in `text` matches a space.
+/// Returns the length of `prefix` if `text` starts with it. A space in `prefix` also matches a line break in `text`.
 fn match_prefix(prefix: &str, text: &str) -> Option<usize> {
     let text = text.as_bytes().get(..prefix.len())?;
     let mut pairs = prefix.bytes().zip(text);
@@ -122,8 +125,8 @@ fn match_prefix(prefix: &str, text: &str) -> Option<usize> {
         .then_some(prefix.len())
 }
 
-/// Formats a value with two decimal places if it is below 10, with one if it is below 100, and with none otherwise.
-/// Integers have no decimal places.
+/// Formats a rounded value. Values below 10 get two decimal places, and values from 10 to below 100 get one. Larger
+/// values and integers get none.
 pub(super) fn format_rounded(value: f64) -> String {
     let decimals = match value.abs() {
         _ if value.fract() == 0.0 => 0,

@@ -1,15 +1,17 @@
-//! Generates the pictures, metrics, code excerpts and output in a lesson from the source files and from seeded runs.
+//! Generates a lesson's pictures, metrics, code excerpts and sample output. They are derived from the source files and
+//! from simulated runs with fixed seeds.
 //!
-//! A lesson is a challenge's README. It presents a sequence of node implementations, called *steps*. The lesson defines
-//! its runs in `lesson.toml`, next to the README. Each run is a *scenario* (a cluster, a load and a schedule of timed
-//! commands) with a default step:
+//! A *lesson* is the README of a challenge. It presents a sequence of node implementations, called *steps*. The file
+//! `lesson.toml`, next to the README, defines the lesson's runs. A run consists of the step that the nodes execute, and
+//! a *scenario*. The scenario specifies the cluster, the client load, and a schedule of timed commands such as faults.
+//! For example:
 //!
 //! ```toml
 //! [[run]]
-//! # `make lesson-broadcast RUN=flood` replays the run. The name defaults to the step's name.
+//! # `make lesson-broadcast RUN=flood` replays this run. If `name` is omitted, the run is named after its step.
 //! name = "flood"
 //! step = "flood"
-//! # The expected verdict, and a step that passes in the same scenario. A test checks both.
+//! # `expect` is the expected verdict, and `fixed-by` names a step that passes in this scenario. A test checks both.
 //! expect = "invalid"
 //! fixed-by = "retry"
 //! nodes = 5
@@ -20,16 +22,17 @@
 //! {"at": 5, "do": "cut", "groups": [["n0", "n1"], ["n2", "n3", "n4"]]}
 //! {"at": 10, "do": "heal"}
 //! '''
-//! # README sentences that quote metrics, with metric names in braces. `{~msgs/op}` rounds to one decimal place.
+//! # Phrases of the README that quote metrics. A name in braces stands for the value of that metric. A tilde, as in
+//! # `{~msgs/op}`, rounds the value to one decimal place.
 //! says = ["lose {lost-count} of {attempt-count} values"]
-//! # Strings that the replay must print, in this order, such as the responses that the README quotes.
+//! # Strings that the replay must print, in this order. For example, list the responses that the README quotes.
 //! prints = ["heal"]
-//! # The default is "maelstrom", the network of the official tests. A command that drops or holds one message needs
-//! # "independent", and the README must then contain the words "delivered independently".
+//! # The network model. The default, "maelstrom", is the model that the official tests use. Choose "independent" if a
+//! # command drops or holds back a single message. The README must then contain the words "delivered independently".
 //! network = "maelstrom"
 //!
-//! # The expected result of another step in the same scenario, which `STEP=tree` selects. This table also accepts
-//! # `says` and `prints`.
+//! # A variant runs another step in the same scenario. Adding `STEP=tree` to the `make` command selects this variant. A
+//! # variant can have its own `says` and `prints`.
 //! [[run.variant]]
 //! step = "tree"
 //! expect = "invalid"
@@ -37,14 +40,15 @@
 //! [run.picture]
 //! file = "flood.svg"
 //! title = "A value stays on its side of a partition"
-//! # Trace the first value that a client sends to this node at or after this time, in seconds.
+//! # The picture follows one value: the first value that a client sends to `node`, at or after second `from`.
 //! follow = { node = "n1", from = 6 }
 //! lanes = ["n0", "n1", "n2"]
+//! # The picture ends this many milliseconds after the client's request.
 //! until-ms = 400
 //! ```
 //!
-//! Instead of following one value, a picture can show all messages in a short interval. The schedule then usually
-//! contains the client requests:
+//! Instead of following one value, a picture can show all messages in a short interval. The interval starts at `from`
+//! seconds and lasts `until-ms` milliseconds. For such a picture, the client requests are usually part of the schedule:
 //!
 //! ```toml
 //! commands = '''
@@ -60,14 +64,14 @@
 //! texts = [["write", "write {/value}"], ["write_ok", "done"]]
 //! ```
 //!
-//! A run can also replay a minimized (shrunk) attack in which the adversary, an adaptive nemesis, causes a committed
-//! log entry to be overwritten. The times and captions in the picture are derived from the run:
+//! A run can also replay an attack by the *adversary*, a nemesis that adapts its faults to what the nodes do. The
+//! attack makes the cluster overwrite a committed log entry. The picture takes its times and captions from the run:
 //!
 //! ```toml
 //! rate = 0
 //! faults = ["adversary"]
-//! # If the next two lines are missing or no longer produce an overwrite, the test searches for a new attack, fails,
-//! # and prints replacement lines.
+//! # `seed` and `shrunk` identify a minimized attack. If they are missing or no longer cause an overwrite, the lesson's
+//! # test searches for a new attack, prints new values for both keys, and fails.
 //! seed = 7
 //! shrunk = "0,a0.32.43.64"
 //!
@@ -76,8 +80,9 @@
 //! title = "A later leader overwrites a committed entry"
 //! ```
 //!
-//! Each `[[step]]` table names the step's README heading and the run that demonstrates the step. The book replays that
-//! run when a reader selects the step. The site build fails if the heading or the run does not exist:
+//! Each `[[step]]` table names the step's README heading and the run that demonstrates the step. The browser version of
+//! the lesson replays that run when a reader selects the step. Building that version fails if the heading or the run
+//! does not exist:
 //!
 //! ```toml
 //! [[step]]
@@ -85,23 +90,24 @@
 //! # Optional: a step that appears only in an exercise has no heading.
 //! heading = "1. Flood"
 //! run = "flood"
-//! # Optional: what to look for, if the verdict does not show it.
+//! # Optional: a hint for the reader, in case the verdict alone does not show what the run demonstrates.
 //! note = "Watch n2."
 //! ```
 //!
-//! The README's code and output are generated, too. The info string of a fenced block determines its content:
+//! The README's code and output are generated, too. The info string of a fenced block (the text after the opening
+//! backticks) determines the block's content:
 //!
 //! | info string | content |
 //! |---|---|
-//! | `rust src/node.rs learn Node::handle` | The named items of the file, with their doc comments. |
-//! | `console` | A command such as `$ make lesson-broadcast RUN=flood`, followed by the end of its output: the adversary's moves, the verdict and the explanation. |
+//! | `rust src/node.rs learn Node::handle` | The items `learn` and `Node::handle` from the file `src/node.rs`, with their doc comments. |
+//! | `console` | A command such as `$ make lesson-broadcast RUN=flood`, followed by the end of its output: the adversary's actions, the verdict and the verdict's explanation. |
 //! | `console all` | The same, with the whole output. |
 //! | `rust` | A handwritten excerpt that must occur in the challenge's sources. `// …` marks a gap. |
 //! | `json` | Handwritten messages that must be valid JSON. |
 //!
 //! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if any
-//! generated content is out of date, if a claim (an expected verdict or output) is false, or if the README has a
-//! `make lesson-NAME` command without a claim.
+//! generated content is out of date, or if a *claim* is false. A claim is a verdict or an output that `lesson.toml`
+//! expects. The test also requires a claim for each `make lesson-NAME` command in the README.
 //!
 //! Module `spec` parses `lesson.toml`, and module `lesson` checks its claims. Modules `metrics`, `blocks` and `items`
 //! fill in the README, and module `replay` prints a run. Module `state` parses the states that nodes report, module

@@ -1,5 +1,5 @@
-//! Searches the node states of a run for the scenario in Figure 8 of the Raft paper: a log entry is committed and later
-//! overwritten.
+//! Finds and draws the scenario from Figure 8 of the Raft paper: a log entry is committed and later overwritten. The
+//! search uses the states that the nodes reported during a run.
 
 use eddy_bench::history::{Kind, Operation};
 use eddy_bench::simulation::Run;
@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::logs::Logs;
 use super::state::{Entry, State};
 
-/// A picture of the logs at each stage of an [`Overwrite`].
+/// A picture that shows the nodes' logs at each stage of an [`Overwrite`].
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct OverwritePicture {
@@ -17,13 +17,13 @@ pub(super) struct OverwritePicture {
     title: String,
 }
 
-/// The loss of an acknowledged write: a node commits the write's log entry, and later replaces that entry with one from
-/// another write.
+/// The loss of an acknowledged write. A node commits the write's log entry, and later replaces that entry with the
+/// entry of a different write.
 pub(super) struct Overwrite {
     /// The log index of the overwritten entry.
     index: usize,
-    /// The four stages: the entry is appended, another node appends a conflicting entry at the same index, the first
-    /// entry is committed, and the conflicting entry replaces it.
+    /// The four stages, in order. First, a node appends the entry. Second, another node appends a conflicting entry at
+    /// the same index. Third, the original entry is committed. Fourth, the conflicting entry replaces the original.
     stages: [Stage; 4],
 }
 
@@ -34,7 +34,7 @@ struct Stage {
     caption: String,
 }
 
-/// A node state, with the name of the node and the time at which it was reported.
+/// A state that `node` reported at time `at_us`.
 struct StateReport<'a> {
     at_us: i64,
     node: &'a str,
@@ -62,7 +62,7 @@ impl OverwritePicture {
 }
 
 impl Overwrite {
-    /// Returns the run's overwrite with the lowest log index, if there is one.
+    /// Returns an overwrite that occurred in the run, if any. If there are several, picks the lowest log index.
     pub fn find(run: &Run) -> Option<Overwrite> {
         let reports: Vec<StateReport<'_>> = run
             .states()
@@ -134,7 +134,7 @@ impl Overwrite {
         })
     }
 
-    /// Formats each stage as a line of text, followed by one line per node with that node's log.
+    /// Formats the overwrite as text. Each stage has a caption line, followed by each node's log on a line of its own.
     pub fn format_lines(&self, run: &Run) -> Vec<String> {
         let mut lines = vec![format!(
             "From index {}. `k=v` writes key k and `k?` reads it. `*` marks an entry that the node has committed.",
@@ -171,10 +171,10 @@ impl Stage {
     }
 }
 
-/// Returns the invocation that caused a node to append an entry, or `None` if that invocation is not a write.
+/// Returns the client write that caused the append in `append_report`, or `None` if the cause is not a write.
 ///
-/// The reported states do not link entries to client operations, so this assumes that the most recent invocation is the
-/// cause.
+/// The reported states do not link entries to client operations, so this function assumes that the cause is the last
+/// invocation before the report.
 fn triggering_write<'a>(run: &'a Run, append_report: &StateReport<'_>) -> Option<&'a Operation> {
     run.history()
         .iter()

@@ -1,7 +1,7 @@
-//! Replays a run of a lesson, and reports it as text for the terminal.
+//! Replays one of a lesson's simulated runs, and formats a report for the terminal.
 //!
-//! A lesson defines its runs in `lesson.toml`. A run consists of a *scenario* (the cluster, the load, and a *schedule*
-//! of timed commands) and a *step* (one of the lesson's node implementations).
+//! A lesson defines its runs in `lesson.toml`. A run consists of a step and a scenario. A *step* is one of the lesson's
+//! node implementations. A *scenario* specifies the cluster, the load, and a *schedule* of timed commands.
 
 use std::fmt;
 use std::path::Path;
@@ -17,8 +17,8 @@ use super::spec::{LessonRun, Spec};
 use crate::catalog;
 use crate::network::Network;
 
-/// The line width of the checker's explanation of a verdict, in characters. It matches rustfmt's width, because lessons
-/// show both explanations and code.
+/// The maximum line width for the explanation of a verdict, in characters. It equals rustfmt's line width, so that an
+/// explanation is as wide as the code samples in a lesson.
 const LINE_WIDTH: usize = 100;
 
 /// The width of the timestamp column in an explanation, in characters.
@@ -44,8 +44,8 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
     Ok(lines.join("\n"))
 }
 
-/// Simulates the named run from the lesson in `folder`, and returns its report. If `step` is given, it overrides the
-/// step that the run specifies.
+/// Looks up the run called `name` in the lesson in `folder`, simulates it, and returns its report. If `step` is given,
+/// it overrides the step that the run specifies.
 ///
 /// # Errors
 ///
@@ -53,7 +53,8 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
 pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, String> {
     let spec = Spec::read(folder)?;
     let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
-    // If a run is named after its step, the step's aliases select the run as well.
+    // If no run has this name, the name may be an alias of a step. In that case, use the run that is named after that
+    // step.
     let lesson_run = spec.run(name).or_else(|lookup_error| {
         let step = catalog::challenge(&challenge)?.take_step(Some(name));
         step.and_then(|step| spec.run(&step.name))
@@ -66,10 +67,11 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
 
 /// The text that a replay prints.
 pub(super) struct Report {
-    /// The scenario, the schedule with its responses, the metrics, and the nodes' logs if a committed entry was
-    /// overwritten.
+    /// The scenario, the scheduled commands and their responses, and the metrics. If a committed Raft entry was
+    /// overwritten, the nodes' logs follow.
     details: String,
-    /// The actions of the adversary (an adaptive nemesis) if the run has one, and the verdict with its explanation.
+    /// The verdict and its explanation. If the run has an *adversary* (a nemesis that adapts to the cluster), the
+    /// adversary's moves come first.
     pub conclusion: String,
 }
 
@@ -141,13 +143,15 @@ fn describe_scenario(run: &LessonRun, step: &str) -> String {
             1 => "1 node".to_owned(),
             _ => format!("{count} nodes"),
         }),
-        // Omit rates below 1. Lessons use such rates to suppress all requests except the scheduled ones.
+        // Omit rates below 1 op/s. A lesson uses such a rate only to turn off the generated load, which leaves just the
+        // scheduled requests.
         run.rate
             .filter(|rate| *rate >= 1.0)
             .map(|rate| format!("{rate} ops/s")),
         run.latency_ms.map(|ms| format!("{ms} ms latency")),
         run.seconds.map(|seconds| format!("{seconds} s")),
         (!run.faults.is_empty()).then(|| format!("faults: {}", run.faults.join(", "))),
+        // A *shrunk* run is a failing run that has been minimized.
         run.shrunk.as_ref().map(|_| "shrunk".to_owned()),
         (run.network() == Network::Independent)
             .then(|| "messages delivered independently".to_owned()),
@@ -156,7 +160,7 @@ fn describe_scenario(run: &LessonRun, step: &str) -> String {
     format!("step {step}: {}", parts.join(", "))
 }
 
-/// Returns the commands of the schedule, with each request followed by its response.
+/// Formats the commands of the schedule. If a command sends a request, the response appears on the next line.
 fn schedule_lines(run: &LessonRun, table: &MessageTable) -> Vec<String> {
     run.commands
         .lines()
@@ -185,6 +189,7 @@ fn find_response(table: &MessageTable, seconds: f64, node: &str, body: &Json) ->
     let sent_us = (seconds * 1e6) as i64;
     let request = table.rows.iter().find(|row| {
         row.sent_us >= sent_us
+            // Client IDs start with `c`.
             && table.endpoints[row.src].starts_with('c')
             && table.endpoints[row.dest] == node
             && body["type"] == table.kinds[row.kind]

@@ -1,4 +1,5 @@
-//! Collects the data for a picture that shows how one value propagates between a few nodes.
+//! Collects the data for a picture that shows how one value propagates between a few nodes. A client sends the value to
+//! one node, and the picture *traces* the value from there.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -12,7 +13,8 @@ use serde::Deserialize;
 use super::fault::Fault;
 use super::spec::{Picture, ValueSelector};
 
-/// The path of a value through the nodes. All times are in microseconds since the client's request arrived.
+/// The path of the traced value through the nodes. All times are in microseconds since the value arrived from the
+/// client.
 pub(super) struct Scene {
     /// The traced value, as text.
     pub value: String,
@@ -62,7 +64,7 @@ impl Scene {
         let table = run.message_table();
         let (time_zero_us, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
         let values = std::slice::from_ref(&value);
-        // Infer which message fields carry values, and use them to find out when each node received this value.
+        // Infer which message fields carry values. Those fields reveal when each node received the traced value.
         let fields = ValueFields::learn(run.history(), &table, value_kind, values);
         let fields = fields.ok_or("a message is too long to be searched for the value")?;
         let spread = fields.spread(&value);
@@ -76,6 +78,7 @@ impl Scene {
             faults: Vec::new(),
             span: start_us..=i64::from(picture.until_ms) * 1000,
         };
+        // Maps each node's index in `table.endpoints` to the index of its lane.
         let mut lane_indexes = BTreeMap::new();
         for (index, text) in picture.lanes.iter().enumerate() {
             let (name, note) = text.split_once(' ').unwrap_or((text, ""));
@@ -105,6 +108,8 @@ impl Scene {
         lane_indexes: &BTreeMap<usize, usize>,
         time_zero_us: i64,
     ) {
+        // Collect the sender, receiver and ID of each message that carries the value, in order to recognize the replies
+        // to these messages.
         let value_message_ids = rows_with_value.iter().map(|&row| {
             let row = &table.rows[row];
             (row.src, row.dest, MessageIds::parse(table, row).msg_id)
@@ -144,8 +149,10 @@ impl Scene {
     }
 }
 
-/// Finds the value to trace. Returns the time at which the client's request arrived, the kind of the value, and the
-/// value as text.
+/// Finds the value to trace, which is the first value that a client sends to `selector.node`. Requests before
+/// `selector.from` (a time in seconds) are ignored.
+///
+/// Returns the arrival time of the client's request, the kind of the value, and the value as text.
 fn find_traced_value(
     run: &Run,
     table: &MessageTable,
@@ -167,7 +174,8 @@ fn find_traced_value(
         .ok_or_else(|| format!("no client sends {} a value", selector.node))
 }
 
-/// Interprets an operation's value as a key-value pair or as a set element.
+/// Interprets an operation's value as either a key-value pair or a set element. Returns its kind and its text. Returns
+/// `None` if the key, value or element is neither a number nor a string.
 fn classify_value(value: &Value) -> Option<(ValueKind, String)> {
     match value.as_seq() {
         Some([key, value]) => Some((ValueKind::Entries, entry(key, value)?)),
@@ -175,8 +183,8 @@ fn classify_value(value: &Value) -> Option<(ValueKind, String)> {
     }
 }
 
-/// Builds the lane of one node, leaving its name and note empty. `spread` records when each node received the value,
-/// and `rows_with_value` indexes the messages in `table` that carry the value.
+/// Builds the lane of one node, but leaves the name and note empty. `spread` records when each node received the value.
+/// `rows_with_value` lists the rows of `table` whose messages carry the value.
 fn build_lane(
     table: &MessageTable,
     spread: &Spread<'_>,
@@ -194,6 +202,8 @@ fn build_lane(
         note: String::new(),
         received_at: receipt.map(|receipt| receipt.at_us - time_zero_us),
         forwarded_at: send_times.min(),
+        // `receipt.row` is the message from another node that brought the value. It is `None` if a client sent the
+        // value.
         is_origin: receipt.is_some_and(|receipt| receipt.row.is_none()),
     }
 }

@@ -14,7 +14,8 @@ const SLOTS_HEIGHT: f64 = 34.0;
 const WAITING_HEIGHT: f64 = 36.0;
 /// The maximum spacing between the lines for waiting jobs, in pixels.
 const MAX_LINE_SPACING: f64 = 5.0;
-/// Delays up to this many microseconds count as network latency, not as waiting.
+/// A job counts as waiting only if it starts more than this many microseconds after its arrival. A shorter delay is
+/// attributed to network latency.
 const MAX_TRANSIT_US: i64 = 5_000;
 
 /// The CSS class of the row for a slot.
@@ -24,14 +25,15 @@ const RUNNING_JOB_CLASS: &str = "request";
 /// The CSS class of the line for a waiting job.
 const WAITING_JOB_CLASS: &str = "lost";
 
-/// The picture's specification in `lesson.toml`.
+/// The picture's settings, as given in the lesson's `lesson.toml` file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Slots {
+    /// The name of the picture's output file.
     pub file: String,
     /// The picture's alt text.
     pub title: String,
-    /// The nodes from top to bottom.
+    /// The names of the nodes to draw, from top to bottom. Each node gets a horizontal lane.
     lanes: Vec<String>,
     /// The start time of the picture, in seconds since the history began.
     #[serde(rename = "from")]
@@ -41,7 +43,8 @@ pub(super) struct Slots {
     duration_ms: u32,
 }
 
-/// The request that sets a node's capacity: its number of slots, and the time it takes per unit of a job's size.
+/// The request that sets a node's capacity. A job's size is measured in units of work, and each unit takes
+/// `ms_per_unit` milliseconds in one slot.
 #[derive(Clone, Copy, Deserialize)]
 struct Capacity {
     slots: usize,
@@ -97,7 +100,7 @@ impl Slots {
     }
 }
 
-/// Returns the first capacity that was sent to each node.
+/// Returns each node's capacity, as set by the first capacity request that was sent to the node.
 fn capacities(run: &Run) -> BTreeMap<String, Capacity> {
     let table = run.message_table();
     let mut capacities = BTreeMap::new();
@@ -136,6 +139,7 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slot_count: usize, jobs: &[Job]) {
 
 /// Draws a line for each job that had to wait, from its arrival time to its start time.
 fn draw_waiting_jobs(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
+    // The x coordinate at which each row of lines becomes free.
     let mut row_ends: Vec<f64> = Vec::new();
     let mut lines = Vec::new();
     let mut waiting_jobs: Vec<&Job> = jobs.iter().collect();

@@ -1,4 +1,4 @@
-//! Parses `lesson.toml`, which defines a lesson's runs and the results that the lesson claims for them.
+//! Parses `lesson.toml`, which defines a lesson's simulated runs and their expected results.
 //!
 //! A run consists of a *scenario* (the cluster, load and faults) and a *step* (one of the lesson's node
 //! implementations).
@@ -32,36 +32,38 @@ pub(super) struct Spec {
     _steps: IgnoredAny,
 }
 
-/// One run of a lesson. Omitted fields take the step's defaults from module `catalog`.
+/// One run of a lesson. If a field is omitted, module `catalog` supplies the step's default value.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct LessonRun {
-    /// The name by which `make lesson-NAME RUN=…` selects the run. It defaults to the step's name.
+    /// The name that selects this run in `make lesson-CHALLENGE RUN=NAME`. It defaults to the step's name.
     name: Option<String>,
     pub step: String,
-    /// The verdict that the lesson claims: `valid`, `invalid` or `unknown`.
+    /// The expected verdict: `valid`, `invalid` or `unknown`.
     expect: String,
     /// A later step that is expected to pass in the same scenario.
     fixed_by: Option<String>,
     pub seed: Option<u64>,
-    /// A token from the shrinker, which minimizes a failing run. The token encodes the operations and faults to keep.
+    /// A token that selects which operations and faults to keep. The token comes from the shrinker, a tool that
+    /// minimizes failing runs.
     pub shrunk: Option<String>,
     pub nodes: Option<usize>,
     pub rate: Option<f64>,
     pub latency_ms: Option<u64>,
     pub seconds: Option<u64>,
-    /// The number of clients; by default one for each node.
+    /// The number of clients. The default is one per node.
     pub clients: Option<usize>,
-    /// Workload options, such as `load`.
+    /// The workload's options, by name.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// Timed commands, as the lines of a [schedule](eddy_bench::steering).
+    /// Commands to execute at given times, one per line. The format is that of a [schedule](eddy_bench::steering).
     #[serde(default)]
     pub commands: String,
-    /// Randomly timed faults, named as in `eddy test --nemesis`.
+    /// The kinds of faults to inject at random times. `eddy test --nemesis` accepts the same names.
     #[serde(default)]
     pub faults: Vec<String>,
-    /// The fraction of operations that must succeed: `total` for all of them, or a number from 0 to 1.
+    /// The fraction of operations that must succeed. This is a number from 0 to 1, or the word `total` for all
+    /// operations.
     pub availability: Option<String>,
     /// The network model. It defaults to Maelstrom's model.
     network: Option<Network>,
@@ -71,10 +73,10 @@ pub(super) struct LessonRun {
     /// See [`Claim::prints`].
     #[serde(default)]
     prints: Vec<String>,
-    /// Claims about other steps in this scenario.
+    /// The expected results of other steps in this scenario.
     #[serde(default, rename = "variant")]
     variants: Vec<Claim>,
-    /// A picture of how one value propagates.
+    /// A picture of how one value propagates between nodes.
     pub picture: Option<Picture>,
     /// A picture of the nodes' logs at selected times.
     pub logs: Option<Logs>,
@@ -82,23 +84,24 @@ pub(super) struct LessonRun {
     pub overwrite: Option<OverwritePicture>,
     /// A picture of the jobs on each worker.
     pub slots: Option<Slots>,
-    /// A picture of one request and its reply as JSON lines.
+    /// A picture that shows the JSON text of one request and its reply.
     pub lines: Option<Lines>,
     /// A picture of all messages in a short interval.
     pub exchange: Option<Exchange>,
 }
 
-/// The expected results of running one step in one scenario.
+/// The results that the lesson claims for one step in one scenario.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Claim {
     pub step: String,
-    /// The verdict: `valid`, `invalid` or `unknown`.
+    /// The expected verdict: `valid`, `invalid` or `unknown`.
     pub expect: String,
-    /// README sentences that quote metrics, with the metric names in braces.
+    /// Sentences that the lesson's README must contain. A metric name in braces, such as `{msgs/op}`, stands for the
+    /// measured value.
     #[serde(default)]
     pub says: Vec<String>,
-    /// Strings that the replay must print, in this order.
+    /// Strings that must appear, in this order, in the output of `make lesson-CHALLENGE`.
     #[serde(default)]
     pub prints: Vec<String>,
 }
@@ -112,21 +115,23 @@ pub(super) struct Picture {
     pub title: String,
     /// The value that the picture traces.
     pub follow: ValueSelector,
-    /// The nodes, from top to bottom. Any text after the name, as in `n0 the hub`, is drawn as a note below the name.
+    /// The names of the nodes, from top to bottom. A note may follow a name, and is then drawn below it. For example,
+    /// `n0 the hub` is the node `n0` with the note "the hub".
     pub lanes: Vec<String>,
-    /// How long before the client's request the picture begins.
+    /// The start of the picture, in milliseconds before the client sends the value.
     #[serde(default)]
     pub before_ms: u32,
-    /// How long after the client's request the picture ends.
+    /// The end of the picture, in milliseconds after the client sends the value.
     pub until_ms: u32,
 }
 
-/// Selects the value to trace in a picture: the first value that a client sends to `node` at or after `from`.
+/// Selects the value that a picture traces. This is the first value that a client sends to `node` at or after the time
+/// `from`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ValueSelector {
     pub node: String,
-    /// The time in seconds since the history began.
+    /// The earliest send time, in seconds since the history began.
     pub from: f64,
 }
 
@@ -191,8 +196,8 @@ impl LessonRun {
         run_simulation(&request.with_shrink_token(self.shrunk.as_deref())?)
     }
 
-    /// Returns the resolved request for this scenario with the implementation named `step`. The request ignores
-    /// `shrunk`, so it includes all operations and faults.
+    /// Builds the request to simulate this scenario with the implementation named `step`, and fills in all defaults.
+    /// The request ignores `self.shrunk`, so it includes all operations and faults.
     pub fn resolved_request(&self, challenge: &str, step: &str) -> Result<Resolved, String> {
         let request = RunRequest {
             challenge: challenge.to_owned(),

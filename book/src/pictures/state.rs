@@ -1,5 +1,5 @@
-//! Parses the state that a node reports through [`show`](glomers::Context::show): its replicated log or, if it has no
-//! log, its stored values.
+//! Parses the state that a node reports through [`show`](glomers::Context::show). A node with a replicated log reports
+//! its log. Any other node reports the values that it stores.
 
 use eddy_bench::simulation::Run;
 use serde::Deserialize;
@@ -9,17 +9,17 @@ use serde::Deserialize;
 pub(super) struct State {
     pub role: String,
     term: Option<u64>,
-    /// The last entries of the log. A node without a log reports its values under the key `has` instead.
+    /// The most recent log entries. A node without a log reports its values instead, in a JSON field named `has`.
     #[serde(alias = "has")]
     log: Vec<Entry>,
-    /// The number of earlier entries that `log` omits.
+    /// The number of older entries that are omitted from the start of `log`.
     #[serde(default)]
     before: usize,
     /// The number of committed entries, or `None` for a node that stores values without a log.
     pub committed: Option<usize>,
 }
 
-/// A log entry or a value, optionally with a term.
+/// A log entry or a stored value. It may include a Raft term.
 #[derive(Clone, PartialEq, Deserialize)]
 #[serde(untagged)]
 pub(super) enum Entry {
@@ -28,7 +28,8 @@ pub(super) enum Entry {
 }
 
 impl State {
-    /// Returns the node's latest report at or before `at_us`. The time is in microseconds since the history began.
+    /// Returns the node's latest report at or before the time `at_us`, which is in microseconds since the history
+    /// began.
     pub fn latest(run: &Run, node: &str, at_us: i64) -> Result<State, String> {
         let report = run
             .states()
@@ -39,7 +40,7 @@ impl State {
             .map_err(|error| format!("the state of {node} has no log: {error}"))
     }
 
-    /// Formats the role and the term, such as `leader in term 3`.
+    /// Formats the node's role and term, for example as `leader in term 3`.
     pub fn role_in_term(&self) -> String {
         match self.term {
             Some(term) => format!("{} in term {term}", self.role),
@@ -66,8 +67,8 @@ impl State {
 }
 
 impl Entry {
-    /// Returns the entry's text. Quotes are removed for readability, because entries contain the store's keys as JSON
-    /// strings.
+    /// Returns the entry's text, with all double quotes removed for readability. An entry contains quotes when it
+    /// includes a key that is formatted as a JSON string.
     pub fn text(&self) -> String {
         let (Self::Plain(text) | Self::WithTerm { entry: text, .. }) = self;
         text.replace('"', "")

@@ -1,4 +1,4 @@
-//! Builds the book's simulator as a WebAssembly module, for the tests that run that module.
+//! Compiles the book's simulator to a WebAssembly module, so that tests can run it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,8 +7,10 @@ pub use eddy_bench::skip::skipped;
 
 const TARGET: &str = "wasm32-wasip1";
 
-/// Returns the module's path. Uses the environment variable `BOOK_MODULE` if it is set, and otherwise builds the
-/// module. If the WebAssembly target is not installed, reports a skip and returns `None`.
+/// Builds the WebAssembly module and returns its path. To use a prebuilt module instead, set the environment variable
+/// `BOOK_MODULE` to its path.
+///
+/// If the WebAssembly target is not installed, reports the calling test as skipped and returns `None`.
 pub fn find_or_build() -> Option<PathBuf> {
     if let Some(module) = std::env::var_os("BOOK_MODULE") {
         return Some(module.into());
@@ -27,7 +29,7 @@ pub fn find_or_build() -> Option<PathBuf> {
         .ancestors()
         .find(|folder| folder.join("Cargo.lock").is_file());
     let root = root.expect("the package is in a workspace");
-    // Cargo holds a lock on the tests' target directory, so use a separate directory for this build.
+    // Build in a separate directory, because Cargo holds a lock on the directory in which it built the tests.
     let target_dir = root.join("target/wasm");
     let mut command = Command::new(env!("CARGO"));
     command

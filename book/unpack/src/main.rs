@@ -1,7 +1,8 @@
 //! `book-unpack`: decompresses LZMA from stdin to stdout.
 //!
-//! The book's simulator is compressed with LZMA, because gzip would make it two-thirds larger. Browsers cannot
-//! decompress LZMA, so each page first loads this program as a 31 KB WebAssembly module.
+//! The book runs a simulator in the browser. The simulator's file is compressed with LZMA, because a gzip file would be
+//! two-thirds larger. Browsers cannot decompress LZMA, so each page first loads this program, which compiles to 31 KB
+//! of WebAssembly.
 
 use std::io::{self, Read, Write};
 

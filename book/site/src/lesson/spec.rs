@@ -1,7 +1,8 @@
 //! Parses a lesson's `lesson.toml`, and renders the buttons that run its simulations.
 //!
-//! A *step* is one of the lesson's node implementations. A *scenario*, which the file calls a `[[run]]`, defines the
-//! cluster, load and faults with which steps are simulated.
+//! A *step* is one of the lesson's node implementations. A *scenario* defines a cluster, a load and faults, and any
+//! step can be simulated in it. `lesson.toml` calls a scenario a `[[run]]`, so the identifiers and error messages in
+//! this module also call it a *run*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -12,7 +13,7 @@ use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-/// The prefix of every command that replays a scenario.
+/// The prefix of the `make` commands that replay a scenario.
 const COMMAND_PREFIX: &str = "make lesson-";
 
 /// The steps and scenarios of one lesson. Parsing validates all cross-references between steps and scenarios.
@@ -35,7 +36,8 @@ struct Step {
     heading: Option<String>,
     /// The name of the scenario that demonstrates the step.
     run: String,
-    /// What the reader should watch for, if the verdict alone does not show the step's effect.
+    /// A hint that tells the reader what to watch for. A step needs a hint if the verdict alone does not show the
+    /// step's effect.
     note: Option<String>,
 }
 
@@ -43,13 +45,14 @@ struct Step {
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all(deserialize = "kebab-case", serialize = "camelCase"))]
 struct Run {
+    /// The scenario's name. If it is `None`, the scenario is named after `step`.
     #[serde(skip_serializing)]
     name: Option<String>,
     /// The step that runs by default.
     step: String,
     /// The expected verdict for the default step.
     expect: Option<String>,
-    /// A step that is expected to pass in this scenario.
+    /// A step that fixes the default step's failure, and is therefore expected to pass this scenario.
     fixed_by: Option<String>,
     /// The expected verdicts for other steps in this scenario.
     #[serde(default, rename(deserialize = "variant"))]
@@ -74,22 +77,26 @@ struct Request {
     latency_ms: Option<u64>,
     seconds: Option<u64>,
     seed: Option<u64>,
-    /// A token that selects the operations and faults of a minimized run.
+    /// A token that lists which operations and faults to keep. It comes from the shrinker, which minimizes failing
+    /// runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     shrunk: Option<String>,
     #[serde(rename(serialize = "concurrency"))]
     clients: Option<usize>,
     #[serde(default)]
     options: BTreeMap<String, String>,
+    /// A schedule of timed actions, one per line, such as killing a node.
     #[serde(default)]
     commands: String,
     #[serde(default)]
     faults: Vec<String>,
     availability: Option<String>,
+    /// The network model: `maelstrom` or `independent`.
     #[serde(default = "official_network")]
     network: String,
 }
 
+/// Returns the default network model, which the official Maelstrom tests use.
 fn official_network() -> String {
     "maelstrom".to_owned()
 }
@@ -118,7 +125,7 @@ impl Run {
     }
 }
 
-/// A command in a lesson's text that replays a scenario.
+/// A `make lesson-NAME` command in a lesson's text. The command replays a scenario.
 pub(super) struct Command<'a> {
     run: &'a Run,
     step: &'a str,
@@ -149,7 +156,7 @@ impl LessonSpec {
         LessonSpec::parse(challenge, &text).with_context(|| format!("{}", file.display()))
     }
 
-    /// Parses a `lesson.toml`. Fails if it is malformed, or refers to a step or run that it does not define.
+    /// Parses a `lesson.toml`. Fails if the text is malformed, or if it refers to an undefined step or scenario.
     pub(super) fn parse(challenge: &str, text: &str) -> Result<LessonSpec> {
         let spec = LessonSpec {
             challenge: challenge.to_owned(),
@@ -188,6 +195,7 @@ impl LessonSpec {
 
     /// Returns the data for the page's scripts, in the format of the `About` type in `lesson.js`.
     pub fn page_data(&self) -> Json {
+        // The scripts call a scenario's expected verdicts its "claim".
         let runs: BTreeMap<&str, Json> = self
             .runs
             .iter()
@@ -209,7 +217,7 @@ impl LessonSpec {
         )
     }
 
-    /// Fails unless the heading of every step occurs exactly once among `headings`.
+    /// Checks that each step's heading occurs exactly once in `headings`.
     pub(super) fn check_headings(&self, headings: &[String]) -> Result<()> {
         for heading in self.steps.iter().filter_map(|step| step.heading.as_ref()) {
             let count = headings
@@ -224,8 +232,8 @@ impl LessonSpec {
         Ok(())
     }
 
-    /// Parses inline code as a `make lesson-NAME` command. Returns `None` if the code is not such a command. If
-    /// `starts_sentence` is set, the command's label is capitalized.
+    /// Parses an inline code span as a `make lesson-NAME` command. Returns `None` if the span is not such a command. If
+    /// `starts_sentence` is true, the label of the command's button or link is capitalized.
     pub(super) fn parse_command(
         &self,
         code: &str,

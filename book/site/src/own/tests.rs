@@ -1,4 +1,4 @@
-//! Tests of the editor pages, on which readers write their own node in JavaScript, and of the sample solutions.
+//! Tests the editor pages and their sample solutions. On an editor page, readers write their own node in JavaScript.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write as _};
@@ -14,8 +14,8 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 
-/// The maximum number of operations in a test. Without this limit, the challenges with high request rates take a minute
-/// in an unoptimized build.
+/// The maximum number of operations in one simulated run. Without this limit, the challenges with high request rates
+/// would take a minute in an unoptimized build.
 const MAX_OPERATIONS: u64 = 1000;
 
 fn repository() -> &'static Path {
@@ -27,6 +27,7 @@ fn official_test_is_converted_to_a_simulator_request() {
     let tests = official_tests(repository(), "broadcast").unwrap();
     let names: Vec<&str> = tests.iter().map(|test| &*test.name).collect();
     assert_eq!(names, ["3a", "3b", "3c", "3d", "3e"]);
+    // The field `question` holds the simulator request.
     let request = json!(tests[3].question);
     assert_eq!(
         request,
@@ -59,7 +60,8 @@ fn every_challenge_has_a_task_and_hints() {
     }
 }
 
-/// Returns a command that executes a JavaScript solution's nodes, or `None` if Node.js or the npm packages are missing.
+/// Returns a command that runs the sample solution to the challenge `name` under Node.js. Returns `None` if Node.js or
+/// the npm packages are missing.
 fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
     let folder = repository().join("book/own");
     let has_node = Command::new("node").arg("--version").output().is_ok();
@@ -76,7 +78,8 @@ fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
     Some(command)
 }
 
-/// Runs a solution in the simulator the same way as the editor page does, and returns the response.
+/// Runs a sample solution in the simulator, as the editor page does. Returns the simulator's final response, or `None`
+/// if Node.js or the npm packages are missing.
 fn simulate(name: &str, request: &Json) -> Option<Json> {
     let mut node_process = solution_command(name, &[])?
         .stdin(Stdio::piped())
@@ -87,7 +90,7 @@ fn simulate(name: &str, request: &Json) -> Option<Json> {
     let mut output = BufReader::new(node_process.stdout.take().unwrap()).lines();
     let mut conversation = Conversation::default();
     let mut response = conversation.handle_line(&request.to_string());
-    // A response that starts with `at` is a batch of events for the nodes. Any other response ends the run.
+    // A response whose first JSON key is `at` is a batch of events for the nodes. Any other response ends the run.
     while response.starts_with("{\"at\"") {
         writeln!(input, "{response}").unwrap();
         response = conversation.handle_line(&output.next().unwrap().unwrap());
@@ -106,6 +109,7 @@ fn javascript_solutions_pass_the_official_tests() {
             let seconds = request["seconds"].as_u64().unwrap();
             request["seconds"] = seconds.min(MAX_OPERATIONS / rate).into();
             request["challenge"] = name.into();
+            // `own` selects the JavaScript nodes. `brief` omits the messages and node states from the response.
             (request["own"], request["brief"]) = (true.into(), true.into());
             let Some(response) = simulate(name, &request) else {
                 return;
@@ -144,7 +148,8 @@ fn run_with_javascript_nodes_is_deterministic() {
     }
 }
 
-/// Writes the standalone program that the page offers for download.
+/// Writes a sample solution to `folder` as a standalone program. The editor page's Download button saves the same
+/// program. Returns its path, or `None` if Node.js or the npm packages are missing.
 fn write_program(folder: &Path, name: &str) -> Option<PathBuf> {
     let program = solution_command(name, &["--program"])?
         .output()

@@ -14,12 +14,12 @@ pub const TAGLINE: &str = "Each lesson starts with a program that fails and ends
 /// The part of the course that a lesson belongs to.
 #[derive(Clone, Copy, PartialEq)]
 enum Part {
-    /// A lesson that solves the Fly.io challenges with these numbers.
+    /// A lesson that solves Fly.io challenges. The field lists their numbers, such as `3a`.
     Official(&'static [&'static str]),
-    /// A lesson on another Maelstrom workload.
+    /// A lesson on a Maelstrom workload that is not a Fly.io challenge.
     Maelstrom,
-    /// A companion to the preceding lesson. It has no number, and appears as a link on that lesson's card on the index
-    /// page.
+    /// A companion to the preceding lesson. A companion has no number and no card of its own on the index page.
+    /// Instead, the card of the preceding lesson has a link to the companion.
     FurtherReading,
     /// A lesson on a workload that only Eddy, this project's test harness, provides.
     Eddy,
@@ -36,7 +36,7 @@ const fn entry(name: &'static str, part: Part) -> LessonEntry {
     LessonEntry { name, part }
 }
 
-/// The lessons in reading order, as in the README's table.
+/// The lessons in reading order. The table in the top-level README has the same order.
 pub const LESSONS: [LessonEntry; 14] = [
     entry("echo", Part::Official(&["1"])),
     entry("unique-ids", Part::Official(&["2"])),
@@ -58,7 +58,7 @@ pub const LESSONS: [LessonEntry; 14] = [
 pub struct Card {
     pub entry: &'static LessonEntry,
     pub lesson: RenderedMarkdown,
-    /// The number of steps (node implementations) in the lesson, for the progress bar.
+    /// The number of steps in the lesson, for the progress bar. Each step is one implementation of the node.
     pub step_count: usize,
 }
 
@@ -107,8 +107,8 @@ pub fn render_index(cards: &[Card], links: &Links) -> Markup {
     }
 }
 
-/// Renders the card of each lesson whose `Part` satisfies `is_shown`. Cards are numbered by their position in the whole
-/// course.
+/// Renders the card of each lesson whose `Part` satisfies `is_shown`. Lessons are numbered across the whole course, so
+/// the list does not always start at 1.
 fn lesson_list(cards: &[Card], is_shown: impl Fn(Part) -> bool) -> Markup {
     let is_companion = |card: &&Card| card.entry.part == Part::FurtherReading;
     let numbered_cards = cards
