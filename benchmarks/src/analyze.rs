@@ -1,10 +1,10 @@
-//! Measures the time and memory that the checkers need for long histories, and how both grow with the length of the
-//! history.
+//! Measures the time and memory that the checkers need for long histories, and how these costs grow with history size.
 //!
-//! Each history is generated and checked in a separate process, so that its peak memory can be
-//! measured. Times are CPU time, because a checker runs on one thread. The *slope* between two
-//! sizes is the growth exponent, log(time ratio) / log(size ratio): 1 for linear time, about 1.1
-//! for *n* log *n*, and 2 for quadratic time.
+//! Each history is generated and checked in a separate process, so that its peak memory can be measured. All times are
+//! CPU times. A checker runs on one thread, so its CPU time is close to its running time on an idle machine.
+//!
+//! The *slope* between two sizes is the growth exponent, log(time ratio) / log(size ratio). It is 1 for linear time,
+//! about 1.1 for *n* log *n*, and 2 for quadratic time.
 
 use std::fs;
 use std::str::FromStr;
@@ -19,15 +19,16 @@ use crate::histories::{HISTORY_KINDS, HistoryKind};
 use crate::memory::proc_status_bytes;
 use crate::metrics::{cpu_time, median};
 
-/// The steepest slope that still counts as *n* log *n*. This limit is higher than the theoretical 1.1 to
-/// allow for cache misses and other load on the machine.
+/// The steepest slope that still counts as *n* log *n*. This limit is higher than the theoretical 1.1, because cache
+/// misses and other processes add to the measured times.
 const MAX_SLOPE: f64 = 1.5;
 
-/// The minimum history size, in operations, for which the slope is checked. Below this size, the smaller of two
-/// histories may fit in the CPU caches while the larger does not, which inflates the slope.
+/// The slope between two histories is checked only if both have at least this many operations. A shorter history may
+/// fit in the CPU caches. Checking it is then unusually fast, which inflates the slope from that history to the next
+/// longer one.
 const MIN_SIZE_FOR_SLOPE: usize = 100_000;
 
-/// The memory limit for checking a history, including the history itself, in MiB.
+/// The limit on peak memory during a check, in MiB. The memory that holds the history counts toward this limit.
 const MAX_MEMORY_MIB: f64 = 1024.0;
 
 const MIB: f64 = (1 << 20) as f64;
@@ -35,6 +36,7 @@ const MIB: f64 = (1 << 20) as f64;
 /// A history to generate and check.
 #[derive(Clone)]
 pub struct Job {
+    /// The name of a `HistoryKind`, such as `kafka`.
     kind: String,
     operations: usize,
 }
@@ -54,7 +56,7 @@ impl FromStr for Job {
 /// The cost of checking a history.
 #[derive(Clone, Copy)]
 struct Cost {
-    /// The number of scalars in the history's arguments and results.
+    /// The total number of scalars in the arguments and results of all operations.
     scalar_count: f64,
     /// The CPU time of the checkers, in seconds.
     seconds: f64,
@@ -65,11 +67,11 @@ struct Cost {
 }
 
 impl Job {
-    /// Checks the history in this process, and returns the cost as a line of numbers.
+    /// Generates the history and checks it in this process. Returns the fields of a `Cost`, separated by spaces.
     ///
     /// # Errors
     ///
-    /// Returns an error if the verdict is wrong, or the memory use of the process cannot be read.
+    /// Returns an error if the checkers return an unexpected verdict, or if the memory use cannot be read.
     pub fn run(&self) -> Result<String> {
         let kind = HistoryKind::from_name(&self.kind).context("there is no such history")?;
         let (history, workload) = (kind.generate(self.operations), kind.workload());
@@ -99,7 +101,7 @@ impl Job {
         ))
     }
 
-    /// Checks the history in a child process.
+    /// Calls `run` in a child process, and parses the output.
     fn run_in_child(&self) -> Result<Cost> {
         let Job { kind, operations } = self;
         let mut command = current_exe_command()?;
@@ -127,7 +129,6 @@ impl Job {
     }
 }
 
-/// Counts the scalars in a value.
 fn count_scalars(value: &Value) -> u64 {
     match value {
         Value::List(items) | Value::Vector(items) => items.iter().map(count_scalars).sum(),
@@ -141,8 +142,11 @@ fn count_scalars(value: &Value) -> u64 {
     }
 }
 
-/// Measures the named kinds of history, or all kinds if `names` is empty. `sizes` must be in
-/// ascending order. Returns whether all targets are met.
+/// Measures each kind of history in `names`, or all kinds if `names` is empty. Returns whether all measurements stay
+/// within `MAX_SLOPE` and `MAX_MEMORY_MIB`.
+///
+/// `sizes` lists the history sizes in operations, in ascending order. Each size is measured `rounds` times, and the
+/// median is reported.
 ///
 /// # Errors
 ///
@@ -171,8 +175,10 @@ pub fn measure(names: &[String], sizes: &[usize], rounds: u32) -> Result<bool> {
     Ok(all_targets_met)
 }
 
+/// Prints one table row per size. Returns whether all sizes stay within the slope and memory limits.
 fn measure_kind(kind: &HistoryKind, sizes: &[usize], rounds: u32) -> Result<bool> {
     let mut all_targets_met = true;
+    // The size of the previous history, and the CPU time of its check in seconds.
     let mut previous: Option<(usize, f64)> = None;
     for &operations in sizes {
         let job = Job {

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 
 use crate::metrics::{Table, Target, cpu_time, per_second};
 
-/// The number of calls in each round, which is one repetition of the measurement.
+/// The number of calls in one round. A round is one repetition of the measurement.
 const CALLS_PER_ROUND: u64 = 200_000;
 
 /// Measures RPC throughput and adds the results to the table.
@@ -41,7 +41,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Makes `CALLS_PER_ROUND` calls from `concurrency` tasks, and returns the total CPU time.
+/// Makes a total of `CALLS_PER_ROUND` calls from `concurrency` tasks, and returns the CPU time that the calls took.
 fn time_calls(concurrency: u64) -> anyhow::Result<Duration> {
     let runtime = Builder::new_current_thread()
         .enable_time()
@@ -61,6 +61,7 @@ fn time_calls(concurrency: u64) -> anyhow::Result<Duration> {
             inbound,
             outbound: Box::new(ChannelWriter(to_peer)),
         };
+        // `Seams` holds a node's wall clock, random seed and logger. This logger discards every line.
         let seams = || Seams {
             log: Rc::new(|_| {}),
             ..Seams::simulated(1)
@@ -88,10 +89,10 @@ impl Write for ChannelWriter {
     }
 }
 
-/// A node that serves `add` requests. If `call_job` is set, the node also sends such requests to `n2`.
+/// A node that serves `add` requests. If `call_job` is set, the node also sends `add` requests to `n2`.
 #[derive(Default)]
 struct Adder {
-    /// The number of concurrent callers, and a channel for reporting the total CPU time.
+    /// The number of tasks that make calls, and the channel on which the node reports the CPU time of those calls.
     call_job: RefCell<Option<(u64, oneshot::Sender<Duration>)>>,
 }
 

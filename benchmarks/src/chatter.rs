@@ -1,7 +1,7 @@
-//! Nodes that send messages to each other continuously, independently of clients.
+//! Nodes that keep sending messages to each other, whether or not clients send requests.
 //!
-//! The history records only client operations, so these messages do not enlarge it. Any growth in memory during a long
-//! run therefore comes from the test harness itself.
+//! These messages do not enlarge the history, which records only client operations. If memory use grows during a long
+//! run, the cause is therefore the test harness itself.
 
 use std::time::Duration;
 
@@ -11,12 +11,12 @@ use glomers::prelude::*;
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    /// A client's request.
+    /// A client's request to return a value unchanged.
     Echo {
         /// The value to return.
         echo: Value,
     },
-    /// A message from another node, which gets no reply.
+    /// A message from another node. The receiver does not reply.
     Chat,
 }
 
@@ -35,12 +35,13 @@ pub enum Reply {
 #[serde(tag = "type", rename = "chat")]
 struct Chat {}
 
-/// A node that sends a message to other nodes each round, and replies to echo requests from clients.
+/// A node that sends messages to other nodes at a fixed interval. It also replies to echo requests from clients.
 #[derive(Clone, Copy)]
 pub struct Chatter {
-    /// The time between two rounds.
+    /// The time between two rounds of messages.
     pub interval: Duration,
-    /// The number of receivers per round. The receivers are the sender's successors in a ring of all nodes.
+    /// The number of nodes that each node sends to in one round. A node sends to the nodes that follow it in the node
+    /// list, wrapping around at the end.
     pub receivers: usize,
 }
 

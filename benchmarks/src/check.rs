@@ -1,12 +1,12 @@
-//! Compares Eddy's checkers with porcupine-rs, todc and adya on the same histories.
+//! Compares Eddy's checkers with three other checkers (porcupine-rs, todc and adya) on the same histories.
 //!
-//! Eddy's time includes reading the history file, as in `eddy check`. The other checkers
-//! are libraries that take an in-memory history. All checkers are built in a separate package,
-//! `benchmarks/judges`.
+//! Eddy's time includes reading the history file, as in `eddy check`. The other checkers are libraries that take an
+//! in-memory history. A separate program, `judges` (in `benchmarks/judges`), generates the histories and runs all the
+//! checkers.
 //!
-//! Each history is generated and checked in a separate process. The checkers take turns, so that
-//! other load on the machine affects all of them equally. A checker is stopped after ten seconds, or
-//! after a minute if the history has transactions or a million operations.
+//! Each history is generated and checked in a separate process. The checkers take turns, so that other load on the
+//! machine affects all of them equally. A checker times out after ten seconds. For transactional histories and for
+//! histories of a million operations, the timeout is one minute.
 
 use std::io::Read;
 use std::process::{Command, Stdio};
@@ -20,10 +20,10 @@ use crate::program_path;
 /// A row of the results table: one kind of history, and the checkers to compare on it.
 struct Row {
     name: &'static str,
-    /// The arguments that select the history in the `judges` program. The seed is appended to them.
+    /// The arguments that tell the `judges` program which history to generate, except for the seed.
     history_spec: &'static str,
     other_checkers: &'static [&'static str],
-    /// The expected verdict.
+    /// Whether the history is valid. Every checker's verdict should agree with this.
     is_valid: bool,
     timeout: Duration,
 }
@@ -39,8 +39,9 @@ impl Row {
     }
 }
 
-/// Returns a row for a register history. `history_spec` is the word `registers`, followed by the numbers of operations,
-/// clients, keys, values (0 for unique values), unanswered calls and stale reads.
+/// Returns a row for a register history. `history_spec` has the form
+/// `registers OPERATIONS CLIENTS KEYS VALUES UNANSWERED_CALLS STALE_READS`, where each uppercase word is a count. If
+/// `VALUES` is 0, every written value is unique.
 const fn register_row(name: &'static str, history_spec: &'static str, is_valid: bool) -> Row {
     Row {
         name,
@@ -117,11 +118,12 @@ const ROWS: [Row; 14] = [
     list_append_row("1,000,000 transactions", "lists 1000000"),
 ];
 
-/// Prints the median CPU time and peak memory of each checker, over `rounds` histories with different seeds.
+/// Prints the median CPU time and peak memory of each checker. Each median covers `rounds` histories with different
+/// seeds.
 ///
 /// # Errors
 ///
-/// Returns an error if a program is missing, or Eddy's verdict is wrong.
+/// Returns an error if the `judges` program is missing, or if Eddy times out or gives a wrong verdict.
 pub fn measure(rounds: u32) -> Result<()> {
     println!(
         "{:<58} {:>18}  peers",
@@ -146,8 +148,8 @@ fn format_cost((seconds, mebibytes): (f64, f64)) -> String {
     format!("{seconds:.3} / {mebibytes:.0}")
 }
 
-/// Returns a checker's median CPU time in seconds and median peak memory in MiB, or `None` if it timed out or gave a
-/// wrong verdict in any round.
+/// Returns a checker's median CPU time in seconds and its median peak memory in MiB. Returns `None` if the checker
+/// timed out or gave a wrong verdict for any seed.
 fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
     let (mut seconds, mut mebibytes) = (Vec::new(), Vec::new());
     let file = std::env::temp_dir().join(format!("eddy-bench-{}.edn", std::process::id()));
@@ -217,7 +219,7 @@ fn run_judges<'a>(
         std::thread::sleep(Duration::from_millis(5));
     }
     let mut text = String::new();
-    let mut stdout = child.stdout.take().context("its output was piped")?;
+    let mut stdout = child.stdout.take().context("stdout was piped")?;
     stdout.read_to_string(&mut text)?;
     Ok(Some(text).filter(|text| !text.is_empty()))
 }

@@ -16,12 +16,14 @@ const INIT: &str = r#"{"id":0,"src":"c0","dest":"n1","body":{"type":"init","node
 /// The number of times that the startup time is measured in each round of the benchmark.
 const STARTS_PER_ROUND: usize = 20;
 
-/// An echo node to benchmark, and its throughput in each round.
+/// An echo node to benchmark, and its results so far.
 struct EchoNode {
     name: &'static str,
+    /// The path of the node's executable.
     path: &'static str,
     /// Whether replies must be in the same order as the requests.
     must_keep_order: bool,
+    /// The throughput in each round, in replies per second.
     rates: Vec<f64>,
 }
 
@@ -29,7 +31,7 @@ struct EchoNode {
 ///
 /// # Errors
 ///
-/// Returns an error if a node is missing or sends wrong replies.
+/// Returns an error if a node's executable is missing, or if a node sends a wrong reply.
 pub fn measure(table: &mut Table, rounds: u32, request_count: usize) -> Result<()> {
     let new_node = |name, path, must_keep_order| EchoNode {
         name,
@@ -88,7 +90,7 @@ pub fn measure(table: &mut Table, rounds: u32, request_count: usize) -> Result<(
 /// Returns `count` echo requests of about 100 bytes each, one per line.
 fn generate_requests(count: usize) -> Vec<u8> {
     let mut input = Vec::with_capacity(count * 104);
-    // Starts at 1 because some runtimes treat a msg_id of 0 as missing.
+    // IDs start at 1, because some runtimes treat a `msg_id` of 0 as missing.
     for id in 1..=count {
         writeln!(
             input,
@@ -138,6 +140,7 @@ fn time_requests(node: &EchoNode, input: &[u8], request_count: usize) -> Result<
     Ok(time)
 }
 
+/// Appends bytes from `pipe` to `output` until `count` lines have arrived or the pipe closes.
 fn read_lines(pipe: &mut impl Read, output: &mut Vec<u8>, count: usize) -> std::io::Result<()> {
     let mut chunk = vec![0; 1 << 16];
     let mut line_count = 0;
@@ -172,6 +175,7 @@ fn verify_replies(output: &[u8], request_count: usize, must_keep_order: bool) ->
     }
     let text = std::str::from_utf8(output)?;
     let mut answered = vec![false; request_count + 1];
+    // No request has ID 0, so do not expect a reply for that ID.
     answered[0] = true;
     for (position, line) in (1..).zip(text.lines()) {
         let Message { src, dest, body } =

@@ -1,4 +1,4 @@
-//! Compares the time of `make test-broadcast` on a fresh clone with the time to build only the node.
+//! Measures how long `make test-broadcast` takes on a fresh clone, compared with just building the `broadcast` binary.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,7 @@ use crate::run_command;
 const BUILD_NODE_COMMAND: &str = "cargo build --release -p broadcast";
 const FIRST_RUN_COMMAND: &str = "make test-broadcast";
 
-/// Environment variables that would let a clone reuse another build, or change how `make` runs the tests.
+/// These environment variables could let a clone reuse existing build output, or change how `make` runs the tests.
 const VARIABLES_TO_UNSET: [&str; 6] = [
     "CARGO_TARGET_DIR",
     "RUSTC_WRAPPER",
@@ -22,12 +22,13 @@ const VARIABLES_TO_UNSET: [&str; 6] = [
     "MAELSTROM",
 ];
 
-/// Times both commands on fresh clones of the latest commit, and adds the results to the table. The times exclude
-/// downloads, because the dependencies are already cached.
+/// Times the build command and the first-run command, each on a fresh clone of the latest commit. Repeats the
+/// measurement `rounds` times, and adds the results to `table`. The dependencies are already cached, so the times
+/// include no downloads.
 ///
 /// # Errors
 ///
-/// Returns an error if this is not a Git checkout, or a command fails.
+/// Returns an error if the project directory is not a Git checkout, or if a command fails.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let (mut build_secs, mut first_run_secs) = (Vec::new(), Vec::new());
     for _ in 0..rounds {

@@ -1,6 +1,7 @@
 //! Broadcast by flooding: every node forwards each new value to all neighbors except the sender.
 //!
-//! With N fully connected nodes, flooding takes about N² messages per value, which makes it a good load generator.
+//! With N fully connected nodes, flooding takes about N² messages per value. Flooding is therefore a good load
+//! generator for benchmarks.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,9 +37,9 @@ pub enum Request {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// The topology is stored.
+    /// Confirms that the node has stored its neighbors.
     TopologyOk,
-    /// The value is stored and forwarded.
+    /// Confirms that the node has stored and forwarded the value.
     BroadcastOk,
     /// All known values.
     ReadOk {
@@ -47,6 +48,7 @@ pub enum Reply {
     },
 }
 
+/// The outgoing form of `Request::Flood`.
 #[derive(Serialize)]
 #[serde(tag = "type", rename = "flood")]
 struct Forward {
@@ -60,7 +62,8 @@ pub struct Flood {
     known_values: RefCell<KnownValues>,
 }
 
-/// The known values, both as a set and as comma-separated JSON. The serialized form makes reads cheap.
+/// The known values, stored twice: in a set, and in a comma-separated string. The string makes reads cheap, because it
+/// is already serialized.
 #[derive(Default)]
 struct KnownValues {
     values: BTreeSet<u64>,

@@ -1,5 +1,5 @@
-//! The nodes that `make bench` uses to generate load. They send many messages and do little else, so the
-//! measurements reflect the cost of the runtime or the harness.
+//! The nodes that `make bench` uses to generate load. They send many messages and do little else, so a benchmark
+//! measures only the overhead of the node runtime or the test harness.
 
 mod chatter;
 mod flood;

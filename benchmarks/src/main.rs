@@ -1,7 +1,8 @@
-//! `make bench`: measures the performance of the runtime and the harness, and compares the results with their targets.
+//! The program behind `make bench`. It measures the performance of the node runtime and of Eddy, the test harness. It
+//! prints a table that compares the results with their targets.
 //!
-//! Every measurement is repeated for several *rounds*, and the result is the median. The programs in a comparison take
-//! turns, so that other load on the machine affects them equally. Memory is measured in a separate process.
+//! Every measurement is repeated for several *rounds*, and the table shows the median. The programs in a comparison
+//! take turns, so that other load on the machine affects them equally. Each memory measurement runs in its own process.
 
 #![allow(
     clippy::disallowed_methods,
@@ -36,7 +37,7 @@ use metrics::Table;
 #[derive(Parser)]
 #[command(about = "Measures the runtime and the test harness")]
 struct Options {
-    /// What to measure [default: all but analyze, check, saturate, simulate, swarm and first-run, which take minutes]
+    /// Parts to run [default: all but the slow ones: `analyze`, `check`, `saturate`, `simulate`, `swarm`, `first-run`]
     #[arg(value_enum)]
     parts: Vec<Part>,
 
@@ -44,74 +45,75 @@ struct Options {
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: u32,
 
-    /// Requests per round of echo
+    /// Requests per round in the `echo` part
     #[arg(long, value_name = "N", default_value_t = 500_000)]
     requests: usize,
 
-    /// Messages in the long simulation
+    /// Messages to simulate in the `memory` part
     #[arg(long, value_name = "N", default_value_t = 10_000_000)]
     messages: u64,
 
-    /// Sizes of the histories that analyze checks, in operations, in ascending order
+    /// History sizes (operation counts) for the `analyze` part, in ascending order
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1_000, 10_000, 100_000, 1_000_000])]
     sizes: Vec<usize>,
 
-    /// Histories that analyze checks [default: all of them]
+    /// Histories to check in the `analyze` part [default: all]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     histories: Vec<String>,
 
-    /// Numbers of clients in saturate
+    /// Client counts for the `saturate` part
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1, 10, 100, 1_000])]
     clients: Vec<usize>,
 
-    /// Programs to measure: lin-kv or kafka in saturate, and flaws or solutions in swarm [default: all]
+    /// Programs to measure: `lin-kv` or `kafka` for `saturate`; `flaws` or `solutions` for `swarm` [default: all]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     programs: Vec<String>,
 
-    /// Number of seeds for which swarm tests each correct program for false alarms
+    /// Number of seeds to try on each correct program in the `swarm` part, to detect false alarms
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
 
-    /// Checks one history in this process
+    /// Used by child processes: run the checker on this one history, and print the result
     #[arg(long, hide = true)]
     judge: Option<analyze::Job>,
 
-    /// Measures one metric that needs a separate process
+    /// Used by child processes: measure only this memory metric, and print the result
     #[arg(long, hide = true)]
     alone: Option<memory::IsolatedMetric>,
 }
 
-/// A part of the table.
+/// A group of benchmarks that can be selected on the command line.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Part {
     /// Replies per second through pipes, compared with other runtimes
     Echo,
-    /// Calls between nodes
+    /// Cost of RPCs between nodes
     Calls,
-    /// Eddy on real processes
+    /// Eddy's speed with real processes
     Processes,
-    /// Eddy in virtual time
+    /// Eddy's speed with in-process Rust nodes, in virtual time
     Simulated,
     /// msgs/op in real time, compared with msgs/op in simulation
     Parity,
-    /// Memory
+    /// Memory usage
     Memory,
-    /// Checkers on histories of up to a million operations
+    /// Eddy's checkers on histories of up to a million operations
     Analyze,
     /// Eddy's checkers, compared with other checkers
     Check,
     /// lin-kv and kafka on real processes with 1 to 1,000 clients
     Saturate,
-    /// eddy test --simulate on Go and Python nodes, compared with real time
+    /// `eddy test --simulate` on Go and Python nodes, compared with the same tests in real time
     Simulate,
-    /// eddy test --swarm on flawed and correct programs
+    /// `eddy test --swarm` (randomized runs) on flawed and correct programs
     Swarm,
-    /// make test-broadcast on a fresh clone, compared with building only the node
+    /// `make test-broadcast` on a fresh clone, compared with building only the node
     FirstRun,
 }
 
 impl Part {
-    /// Returns whether to measure this part. Parts that take minutes run only on request.
+    /// Returns whether to measure this part, given the `parts` named on the command line. A part that takes minutes
+    /// runs only if it is named.
     fn is_selected(self, parts: &[Part]) -> bool {
         if parts.is_empty() {
             !matches!(
@@ -190,7 +192,7 @@ fn program_path(path: &str) -> Result<PathBuf> {
     Ok(program)
 }
 
-/// Returns the directory of this program, such as `target/release`.
+/// Returns the directory that contains this executable, such as `target/release`.
 fn build_directory() -> Result<PathBuf> {
     let current_exe = std::env::current_exe().context("finding this program")?;
     let directory = current_exe

@@ -1,5 +1,5 @@
-//! Measures the memory per pending call (an RPC that awaits its reply), and compares the peak memory of a long and a
-//! short simulation.
+//! Measures the memory used per pending call. A call is an RPC, and it is pending until its reply arrives. Also
+//! compares a long simulation with a short one, to show whether peak memory grows with the length of a run.
 
 use std::fs;
 use std::io;
@@ -26,19 +26,20 @@ const PENDING_CALLS: u32 = 200_000;
 /// The number of nodes in the simulations.
 const NODES: u64 = 25;
 
-/// Messages between nodes per millisecond of virtual time: one for each ordered pair of nodes.
+/// The number of messages that the nodes send in total per millisecond of virtual time. In each millisecond, every node
+/// sends one message to every other node.
 const MESSAGES_PER_MS: u64 = NODES * (NODES - 1);
 
-/// The approximate number of client operations per simulation. The number is independent of the length of the run, so
-/// that all histories have the same size.
+/// The approximate number of client operations in a simulation. Long and short runs use the same number, so that their
+/// histories have the same size.
 const OPERATIONS: f64 = 200.0;
 
-/// A metric that is measured in a separate process.
+/// A metric that is measured in a separate process, so that other benchmarks do not affect it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum IsolatedMetric {
     /// Bytes per pending call.
     PendingCalls,
-    /// Peak memory of a simulation with a given number of messages, in MiB.
+    /// The peak memory in MiB of a simulation that runs until the nodes have sent a given number of messages.
     LongSimulation,
 }
 
@@ -61,7 +62,8 @@ impl IsolatedMetric {
         }
     }
 
-    /// Measures the metric in this process.
+    /// Measures the metric in this process. `messages` is the number of messages to simulate, and matters only for
+    /// `LongSimulation`.
     pub fn measure(self, messages: u64) -> Result<f64> {
         match self {
             IsolatedMetric::PendingCalls => bytes_per_pending_call(),
@@ -84,7 +86,8 @@ impl IsolatedMetric {
     }
 }
 
-/// Measures memory use and adds the results to the table. On systems other than Linux, only prints a note.
+/// Measures memory use and adds the results to the table. `messages` is the number of messages in the long simulation.
+/// On systems other than Linux, this function only prints a note.
 ///
 /// # Errors
 ///
@@ -111,7 +114,7 @@ pub fn measure(table: &mut Table, messages: u64) -> Result<()> {
     Ok(())
 }
 
-/// Returns a field of `/proc/self/status`, in bytes.
+/// Returns the value of a field of `/proc/self/status`, such as `VmRSS`, in bytes.
 pub fn proc_status_bytes(field: &str) -> Result<u64> {
     let status = fs::read_to_string("/proc/self/status")
         .context("reading /proc/self/status, which needs Linux")?;
@@ -125,10 +128,11 @@ pub fn proc_status_bytes(field: &str) -> Result<u64> {
 }
 
 fn simulation_peak_mib(messages: u64) -> Result<f64> {
-    // Run 5% longer than it takes to send the messages, because a run ends after its last client operation, which can
-    // be somewhat before the time limit.
+    // A run ends after its last client operation, which can be somewhat before the time limit. Add 5% to the limit, so
+    // that the nodes still have time to send all the messages.
     let duration = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
     let rate = OPERATIONS / duration.as_secs_f64();
+    // In each `interval`, a `Chatter` node sends one message to each of its receivers.
     let run = Simulation::new(1)
         .nodes(NODES as usize, |_: &Context| Chatter {
             interval: Duration::from_millis(1),
@@ -156,6 +160,7 @@ fn bytes_per_pending_call() -> Result<f64> {
             inbound,
             outbound: Box::new(io::sink()),
         };
+        // `Seams` holds the node's clock, seed and logger. Discard the log.
         let seams = Seams {
             log: Rc::new(|_| {}),
             ..Seams::simulated(1)
@@ -179,6 +184,7 @@ struct Caller {
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Request {
+    /// A placeholder, because this node receives no requests.
     Nothing,
 }
 
@@ -201,7 +207,8 @@ impl Node for Caller {
                 caller.log(&format!("unexpected reply: {reply:?}"));
             });
             if n % 1000 == 0 {
-                // Let the output drain, so that output buffers do not count toward the memory per call.
+                // Yield so that the node can write out the queued requests. Otherwise its output buffer would count
+                // toward the memory per call.
                 tokio::task::yield_now().await;
             }
         }

@@ -1,4 +1,4 @@
-//! The results table, and helpers that compute and format metrics.
+//! The results table, and helper functions for computing and formatting metrics.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ pub enum Target {
     AtMost(f64),
 }
 
-/// Prints rows as they are measured, and counts missed targets.
+/// The results table. It prints each row as soon as the row is added, and counts the targets that were missed.
 #[derive(Default)]
 pub struct Table {
     is_header_printed: bool,
@@ -21,7 +21,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// Adds a row with the median, minimum and maximum of the samples, and the target.
+    /// Prints a row that shows the median, minimum and maximum of `samples`, followed by `target`.
     pub fn add_row(&mut self, label: &str, unit: &str, samples: &[f64], target: Target) {
         if !std::mem::replace(&mut self.is_header_printed, true) {
             println!(
@@ -32,6 +32,7 @@ impl Table {
         let mut sorted = samples.to_vec();
         sorted.sort_by(f64::total_cmp);
         let [min, .., max] = sorted[..] else {
+            // There is only one sample, so omit the minimum and maximum.
             return self.print_row(label, unit, sorted[0], None, target);
         };
         self.print_row(label, unit, median(samples), Some((min, max)), target);
@@ -82,7 +83,7 @@ pub fn median(samples: &[f64]) -> f64 {
     sorted[sorted.len() / 2]
 }
 
-/// Returns the rate per second of `count` events in `time`.
+/// Returns the number of events per second, given that `count` events occurred in `time`.
 pub fn per_second(count: u64, time: Duration) -> f64 {
     count as f64 / time.as_secs_f64()
 }
@@ -92,17 +93,17 @@ pub fn milliseconds(time: Duration) -> f64 {
     time.as_secs_f64() * 1000.0
 }
 
-/// Returns the CPU time of this process so far.
+/// Returns the CPU time that this process has used so far.
 ///
-/// Even on a busy machine, the CPU time of single-threaded work is close to the time that the work would take on an
-/// idle machine.
+/// Other load on the machine has little effect on CPU time. For single-threaded work, CPU time is therefore a good
+/// estimate of the elapsed time on an idle machine.
 pub fn cpu_time() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
-    Duration::try_from(time).expect("processor time is not negative")
+    Duration::try_from(time).expect("CPU time is not negative")
 }
 
-/// Formats a number as an integer with thousands separators if it is at least 1000, and otherwise
-/// with up to two decimals.
+/// Formats a number for the table. A number below 1000 has up to two decimals. Any other number is rounded to an
+/// integer and gets thousands separators.
 fn format_number(x: f64) -> String {
     if x < 1000.0 {
         let text = format!("{x:.2}");

@@ -1,5 +1,5 @@
-//! Finds or builds the node programs that `make bench` does not build in advance: the programs in
-//! `nodes/`, and solutions from earlier commits.
+//! Finds or builds the node programs that `make bench` does not build in advance. These are the programs in `nodes/`
+//! and old versions of the solutions.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -28,8 +28,8 @@ pub fn build_go(file: &str) -> Result<PathBuf> {
     Ok(node)
 }
 
-/// Returns the path of the actual Python interpreter. The `python3` on the `PATH` may be a wrapper
-/// script whose startup takes longer than the whole simulated test.
+/// Returns the path of the actual Python interpreter. The `python3` on the `PATH` may be a wrapper script, and starting
+/// such a script can take longer than a whole simulated test.
 pub fn find_python() -> Result<PathBuf> {
     let path = run_command(
         Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]),
@@ -38,8 +38,8 @@ pub fn find_python() -> Result<PathBuf> {
     Ok(String::from_utf8(path)?.into())
 }
 
-/// Builds a solution as it was at a commit, and returns the path of the program. Returns `None` if Git or
-/// that commit is missing, as in a source archive or a shallow clone.
+/// Builds the version of `solution` from the given commit, and returns the path of the program. Returns `None` if Git
+/// is not installed or the commit is unavailable, for example in a source archive or a shallow clone.
 pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> {
     let git = || {
         let mut git = Command::new("git");
@@ -51,7 +51,8 @@ pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> 
     }
     let directory = build_directory()?.with_file_name(commit);
     fs::create_dir_all(&directory).with_context(|| format!("creating {}", directory.display()))?;
-    // The extracted files have the commit's timestamp, so Cargo does not rebuild them on later runs.
+    // Extract the sources from a Git archive. The files get the commit's timestamp every time, so Cargo does not
+    // rebuild them on later runs.
     let archive = directory.join("sources.tar");
     run_command(git().args(["archive", commit, "--output"]).arg(&archive))?;
     run_command(

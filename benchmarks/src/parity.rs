@@ -1,4 +1,5 @@
-//! Compares the broadcast solution's messages per operation on real processes and in simulation.
+//! Runs the broadcast solution twice, once in simulation and once as real processes. Both runs should send about the
+//! same number of messages per operation.
 
 use anyhow::{Result, ensure};
 use broadcast::Variant;
@@ -12,12 +13,12 @@ use glomers::Context;
 use crate::metrics::{Table, Target};
 use crate::program_path;
 
-/// Measures two broadcast strategies and adds the results to the table. The message count depends on timing with the
-/// `rounds` strategy, but not with the `tree` strategy.
+/// Measures two broadcast strategies, `tree` and `rounds`, and adds one table row for each. Timing affects the message
+/// count of `rounds`, but not the message count of `tree`.
 ///
 /// # Errors
 ///
-/// Returns an error if the program is missing, or a run is not valid.
+/// Returns an error if the `broadcast` binary is missing, or if a run is not valid.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     for (name, variant) in [("tree", Variant::Tree), ("rounds", Variant::Rounds)] {
         let mut differences = Vec::new();

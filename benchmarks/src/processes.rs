@@ -1,4 +1,5 @@
-//! Measures Eddy, the test harness, on real processes: its throughput, and how far a run exceeds its time limit.
+//! Benchmarks Eddy, the test harness, with nodes that run as real processes. The benchmarks measure Eddy's throughput
+//! and its overhead. The overhead is the duration of a run minus the run's time limit.
 
 use std::fs::File;
 use std::process::{Command, Stdio};
@@ -14,27 +15,28 @@ use eddy::workload::{AnyWorkload, Broadcast, Echo, Settings, Topology};
 use crate::metrics::{Table, Target, per_second};
 use crate::program_path;
 
-/// The time limit of a run.
+/// The time limit of each run that measures throughput.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 
-/// The number of nodes in the flooding test, in which every node forwards each broadcast value to all others.
+/// The number of nodes in the flooding benchmark, where every node forwards each broadcast value to all other nodes.
 const FLOOD_NODES: usize = 25;
 
 /// A rate above the capacity of any node, in operations per second.
 const SATURATING_RATE: f64 = 1e6;
 
-/// The maximum number of message events that a run records.
+/// The maximum number of events (message sends and receives) that a run keeps in memory.
 const MAX_RECORDED_EVENTS: usize = 1_000_000;
 
-/// Maelstrom's throughput with five echo nodes on two cores, in operations per second.
+/// The baseline, in operations per second. Maelstrom reaches this throughput with five echo nodes on two cores.
 const MAELSTROM_ECHO_RATE: f64 = 1900.0;
 
-/// Measures throughput and overhead, and adds the results to the table.
+/// Measures throughput and overhead `rounds` times, and adds the results to the table.
 ///
 /// # Errors
 ///
 /// Returns an error if a program is missing or a run fails.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+    // Each array holds the rates without a message log at index 0, and the rates with a message log at index 1.
     let (mut echo_rates, mut flood_rates, mut overheads) =
         ([vec![], vec![]], [vec![], vec![]], vec![]);
     for round in 0..rounds {
@@ -94,7 +96,7 @@ enum MessageLogging {
     Enabled,
 }
 
-/// Runs a workload at a rate above the capacity of the nodes, without a report or a checker.
+/// Runs a workload at a rate above the capacity of the nodes. Does not check the history or write a report.
 fn run_at_saturation(
     workload: AnyWorkload,
     node: &str,
@@ -132,10 +134,11 @@ fn run_at_saturation(
     Ok(outcome)
 }
 
-/// Returns the number of node-to-node messages per second, measured from the first such message.
-/// Messages after the time limit do not count, because the nodes are then only draining their
-/// backlog.
+/// Returns the number of node-to-node messages that were received per second. The measurement starts at the first such
+/// message and lasts at most `TIME_LIMIT`. Later messages do not count, because by then the nodes are only draining
+/// their backlog.
 fn messages_per_second(outcome: &Outcome) -> Result<f64> {
+    // The endpoints with an index below `FLOOD_NODES` are the nodes.
     let is_between_nodes =
         |event: &&Event| event.message.src.index().max(event.message.dest.index()) < FLOOD_NODES;
     let mut events = outcome.journal.events().iter().filter(is_between_nodes);
@@ -151,7 +154,7 @@ fn messages_per_second(outcome: &Outcome) -> Result<f64> {
     Ok(per_second(received, last.time - first.time))
 }
 
-/// Returns the number of seconds by which `eddy test` exceeds its time limit, from start to exit.
+/// Runs `eddy test` with a time limit of 1 s. Returns the running time of the process minus that limit, in seconds.
 fn overhead_secs() -> Result<f64> {
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let start = Instant::now();

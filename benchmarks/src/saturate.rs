@@ -1,5 +1,5 @@
-//! Measures lin-kv and kafka at saturation on real processes: throughput, latency, and CPU and disk
-//! utilization.
+//! Saturates the lin-kv and kafka programs with requests, and measures throughput, latency, CPU usage and disk
+//! utilization. The nodes run as real processes.
 
 use std::fs;
 use std::sync::Arc;
@@ -21,14 +21,16 @@ use crate::program_path;
 /// The time limit of a run.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 
-/// A rate above the capacity of any node, in operations per second.
+/// A request rate that no node can sustain, in operations per second.
 const SATURATING_RATE: f64 = 1e6;
 
 /// The number of keys that the lin-kv clients use.
 const KEYS: u64 = 100;
 
-/// Measures the named programs, or both lin-kv and kafka if `names` is empty, and prints a table for each. Clients run
-/// in a closed loop: each waits for a response before sending its next request.
+/// Measures the named programs, or both lin-kv and kafka if `names` is empty, and prints one table per program. A table
+/// has one row per entry of `clients`, and each row shows the medians of `rounds` runs.
+///
+/// Clients run in a closed loop: each client waits for a response before sending its next request.
 ///
 /// # Errors
 ///
@@ -87,9 +89,9 @@ struct Metrics {
     harness_cores: f64,
     /// The average number of cores used by all other programs on this machine.
     other_cores: f64,
-    /// The fraction of the time for which the busiest disk was serving requests from any program.
+    /// The fraction of the time that the busiest disk spent serving requests, including those of other programs.
     disk_utilization: f64,
-    /// The number of syncs (flushes of the write cache) per operation on the busiest disk.
+    /// The busiest disk's number of syncs (flushes of the write cache), divided by the number of successful operations.
     syncs_per_operation: f64,
 }
 
@@ -221,7 +223,7 @@ fn read_disk_counters() -> Result<Vec<DiskCounters>> {
     Ok(stats.lines().map(parse_counters).collect())
 }
 
-/// Returns the increase in the counters of the busiest disk.
+/// Finds the disk that was busiest between two snapshots, and returns how much its counters increased.
 fn busiest_disk_delta(before: &[DiskCounters], after: &[DiskCounters]) -> DiskCounters {
     let deltas = before
         .iter()
@@ -233,7 +235,7 @@ fn busiest_disk_delta(before: &[DiskCounters], after: &[DiskCounters]) -> DiskCo
     deltas.max_by_key(|disk| disk.busy_ms).unwrap_or_default()
 }
 
-/// A wrapper that runs only the main phase of a workload, without its final reads, and accepts any number of clients.
+/// A workload wrapper that runs the main phase and skips the final reads. The wrapper accepts any number of clients.
 struct MainPhaseOnly(AnyWorkload);
 
 impl Workload for MainPhaseOnly {
@@ -261,6 +263,7 @@ impl Workload for MainPhaseOnly {
         match self.name() {
             // Replace lin-kv's own generator, which needs at least ten clients.
             "lin-kv" => Phases::main(Stagger::new(settings.rate, AnyThread(random_operation))),
+            // Remove the last phase, which performs the final reads.
             _ => Phases {
                 last: None,
                 ..self.0.phases(settings)
@@ -281,7 +284,7 @@ impl Workload for MainPhaseOnly {
     }
 }
 
-/// Generates a read or a write of a random key, with equal probability.
+/// Generates an operation on a random key. Reads and writes are equally likely.
 fn random_operation(rng: &mut ChaCha8Rng) -> Invocation {
     let key = Value::from(rng.random_range(0..KEYS));
     let (f, value) = if rng.random_bool(0.5) {

@@ -1,4 +1,5 @@
-//! Compares `eddy test --simulate` on Go and Python nodes with the same tests in real time.
+//! Compares simulated runs (`eddy test --simulate`) with real-time runs. Go and Python nodes run the same tests in both
+//! modes.
 
 use std::path::Path;
 use std::process::Command;
@@ -16,7 +17,8 @@ const CHALLENGE_3C: &str =
     "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
 const CHALLENGE_3D: &str = "-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100";
 
-/// The options for five Raft nodes with partitions, at six times Maelstrom's default rate.
+/// The options for a test of five Raft nodes under network partitions. The request rate is six times Maelstrom's
+/// default.
 const RAFT_OPTIONS: &str =
     "-w lin-kv --node-count 5 --concurrency 2n --time-limit 20 --rate 30 --nemesis partition";
 
@@ -32,18 +34,21 @@ struct Test<'a> {
     arguments: &'a [&'a str],
 }
 
+/// A finished invocation of `eddy`.
 struct Run {
+    /// The elapsed wall-clock time.
     seconds: f64,
     stdout: Vec<u8>,
-    /// The working directory, which holds the stored run.
+    /// The working directory, in which Eddy saved the run's output files.
     directory: tempfile::TempDir,
 }
 
-/// Measures the speed and accuracy of simulation, and adds the results to the table.
+/// Measures the speed and accuracy of simulation, and adds the results to the table. Each speedup is measured `rounds`
+/// times.
 ///
 /// # Errors
 ///
-/// Returns an error if Go, Python or a built program is missing, or a run is not valid.
+/// Returns an error if Go or Python is not installed, if `eddy` has not been built, or if a test run fails.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let go = nodes::build_go("broadcast.go")?;
     let python = nodes::find_python()?;
@@ -109,7 +114,8 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// Adds a row with the speedup over real time. Returns the real-time run and one simulated run.
+/// Measures how much faster the test runs in simulation than in real time, and adds the result to the table. Returns
+/// the real-time run and one simulated run.
 fn compare_speed(
     table: &mut Table,
     name: &str,
@@ -157,7 +163,8 @@ fn compare_metrics(table: &mut Table, real_time: &Run, simulated: &Run) -> Resul
     Ok(())
 }
 
-/// Returns the number of replays that have the same messages as the first run.
+/// Simulates the test once, and then replays it `REPLAYS` times. Returns how many replays produced exactly the same
+/// messages as the original run.
 fn count_identical_replays(test: Test<'_>) -> Result<usize> {
     let record_messages = || {
         let run = test.run("--simulate --seed 1")?;

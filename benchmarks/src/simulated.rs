@@ -19,10 +19,10 @@ use crate::metrics::{Table, Target, cpu_time, median, per_second};
 /// The cluster sizes at which the cost per message is measured.
 const CLUSTER_SIZES: [usize; 4] = [25, 400, 1000, 4000];
 
-/// The total number of messages per run, which is the same for all cluster sizes.
+/// The total number of messages in each run that measures the cost per message. It is the same for all cluster sizes.
 const MESSAGES_PER_RUN: u32 = 600_000;
 
-/// The maximum acceptable cost per message in any cluster, relative to the smallest cluster.
+/// The maximum acceptable cost per message, as a multiple of the cost per message in the smallest cluster.
 const MAX_COST_RATIO: f64 = 1.3;
 
 /// Measures the speed of in-process simulation, and adds the results to the table.
@@ -36,6 +36,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         .rate(100.0)
         .time_limit(secs(10))
         .topology(Topology::Total);
+    // The load of Fly.io's challenge 3d.
     let official_load = Load::of(workload::Broadcast)
         .rate(100.0)
         .time_limit(secs(30));
@@ -80,8 +81,8 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// Returns the CPU time per message in a cluster of this size, in microseconds, excluding node startup. The nodes form
-/// a ring, and each node repeatedly sends the same message to the next one.
+/// Returns the CPU time per message in microseconds, for a cluster of `size` nodes. Node startup is excluded. The nodes
+/// form a ring, and each node repeatedly sends the same message to the next one.
 fn cost_per_message_us(seed: u32, size: usize) -> Result<f64> {
     let (warmup, duration) = (secs(2), secs(20));
     let chatter = Chatter {
@@ -103,12 +104,13 @@ fn cost_per_message_us(seed: u32, size: usize) -> Result<f64> {
         bail!("the simulation failed: {failure:#}");
     }
     let start = start.get().context("the simulation ended too early")?;
+    // The CPU time excludes the warmup, so exclude the same fraction of the messages.
     let measured_fraction = (run.virtual_time() - warmup).div_duration_f64(run.virtual_time());
     let messages = run.journal().all().sent as f64 * measured_fraction;
     Ok((end - start).as_secs_f64() * 1e6 / messages)
 }
 
-/// Runs and checks a simulation. Returns the run and its total CPU time.
+/// Simulates 25 nodes that broadcast by flooding, and checks the run. Returns the run and its total CPU time.
 fn simulate_flood(seed: u32, load: Load) -> Result<(Run, Duration)> {
     let start = cpu_time();
     let run = Simulation::new(u64::from(seed))

@@ -1,4 +1,4 @@
-//! Runs the checkers of Eddy, this project's test harness, on the generated histories.
+//! Runs Eddy's checkers on the histories that this benchmark generates. Eddy is this project's test harness.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -28,7 +28,7 @@ fn push_entry(history: &mut History, process: u64, kind: Kind, f: &'static str, 
     });
 }
 
-/// Converts register calls to a history in Jepsen's format.
+/// Converts a list of register operations to a history in Jepsen's format.
 pub fn register_history(calls: &[Call]) -> History {
     let mut entries: Vec<(usize, Kind, &Call)> = Vec::with_capacity(2 * calls.len());
     for call in calls {
@@ -57,7 +57,7 @@ pub fn register_history(calls: &[Call]) -> History {
     history
 }
 
-/// Returns whether the registers are linearizable, or `None` if the verdict is unknown.
+/// Returns whether a history of register operations is linearizable, or `None` if the verdict is unknown.
 pub fn check_registers(history: &History) -> Option<bool> {
     is_valid(&linearizable::check(history))
 }
@@ -92,8 +92,7 @@ pub fn list_append_history(txn_count: usize, seed: u64) -> History {
     history
 }
 
-/// Returns whether list-append transactions are strictly serializable, or `None` if the verdict is
-/// unknown.
+/// Returns whether a history of list-append transactions is strictly serializable, or `None` if the verdict is unknown.
 pub fn check_list_append(history: &History) -> Option<bool> {
     is_valid(&list_append::check(
         history,
@@ -110,8 +109,8 @@ pub fn write_history(history: &History, path: &str) -> Result<()> {
     Ok(file.flush()?)
 }
 
-/// Returns a function that checks a file against a model, as `eddy check` does. The function returns whether the
-/// history is valid, or `None` if the verdict is unknown or the check cannot run.
+/// Returns a function that checks the history at `path` against the named model, as `eddy check` does. The function
+/// returns whether the history is valid, or `None` if the verdict is unknown or the check cannot run.
 pub fn model_file_checker(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let (path, model) = (path.to_owned(), models::find(model));
     Box::new(move || {
@@ -122,7 +121,8 @@ pub fn model_file_checker(path: &str, model: &str) -> Box<dyn FnOnce() -> Option
     })
 }
 
-/// Returns a function that reads list-append transactions from a file and checks them.
+/// Returns a function that reads the history at `path` and passes it to `check_list_append`. The function returns
+/// `None` if the verdict is unknown or the file cannot be read.
 pub fn list_append_file_checker(path: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let path = path.to_owned();
     Box::new(move || check_list_append(&eddy_judge::history::read_file(path.as_ref()).ok()?))

@@ -1,5 +1,6 @@
-//! Checks one generated history with one checker, and prints the verdict, the CPU time in seconds
-//! and the peak memory in MiB. `bench check` runs this program for each checker in turn.
+//! Checks one history with one checker, and prints the verdict, the CPU time in seconds and the peak memory in MiB. The
+//! benchmark command `bench check` runs this program once for each checker, to compare Eddy's checker with the
+//! third-party crates `porcupine-rs`, `todc-utils` and `adya`.
 //!
 //! ```text
 //! judges eddy|porcupine-rs|todc registers OPERATIONS CLIENTS KEYS VALUES UNANSWERED STALE SEED
@@ -11,6 +12,9 @@
 //!
 //! The `registers` and `lists` forms generate a history from their parameters. The `file` forms read a history from
 //! `PATH` instead. The `write` form checks nothing: it generates a history, and writes it to `PATH` as EDN.
+//!
+//! `VALUES` is the number of distinct values, or 0 to make every written value unique. `UNANSWERED` is the number of
+//! writes that get no response. If `STALE` is 1, the history contains one stale read.
 
 mod eddy;
 mod peers;
@@ -39,6 +43,7 @@ fn main() -> Result<()> {
     if let ("eddy", "file", [path, model]) = (&**checker, &**object, parameters) {
         return run_and_report(eddy::model_file_checker(path, model));
     }
+    // The `write` form is an exception: its first two arguments are the word `write` and a path.
     if let ("write", path, [object, parameters @ ..]) = (&**checker, &**object, parameters) {
         let history = match (&**object, &parse_numbers(parameters)?[..]) {
             ("lists", &[transactions, seed]) => {
@@ -86,7 +91,8 @@ fn parse_numbers(arguments: &[String]) -> Result<Vec<usize>> {
     arguments.iter().map(parse).collect()
 }
 
-/// Runs a check, and prints its verdict, CPU time and peak memory.
+/// Runs `check`, and prints its verdict, CPU time and peak memory. `check` returns whether the history is valid, or
+/// `None` if the verdict is unknown.
 fn run_and_report(check: Box<dyn FnOnce() -> Option<bool>>) -> Result<()> {
     let start = cpu_time();
     let verdict = match check() {
@@ -105,7 +111,7 @@ fn cpu_time() -> Duration {
     Duration::try_from(time).expect("processor time is not negative")
 }
 
-/// Returns the peak memory of this process in MiB, including the history.
+/// Returns the peak memory of this process in MiB. The result includes the memory that holds the history.
 fn peak_memory_mib() -> Result<f64> {
     let status = std::fs::read_to_string("/proc/self/status").context("reading the memory use")?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));

@@ -12,13 +12,14 @@ use todc_utils::specifications::Specification;
 use crate::registers::{Call, Op};
 use crate::transactions::{MicroOp, for_each_entry};
 
-/// The register model for both linearizability checkers. A call without a response may or may not have taken effect.
-/// The model needs no rule for the second case, because a checker can linearize such a call last, where no other call
-/// observes it.
+/// The register model for both linearizability checkers.
+///
+/// A call without a response might not have taken effect. The model needs no special rule for that possibility, because
+/// a checker can instead linearize the call last, where no other call observes its effect.
 #[derive(Clone, Debug)]
 struct Register;
 
-/// An operation, and whether it got a response.
+/// An operation, paired with a flag that is true if the operation got a response.
 type ModelOp = (Op, bool);
 
 /// Applies an operation to a register. Returns whether the operation is legal, and the new state.
@@ -86,8 +87,8 @@ pub fn porcupine_checker(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<
     }
 }
 
-/// Returns a function that checks registers with todc-utils. That library does not partition a history by key, so each
-/// key is checked separately.
+/// Returns a function that checks registers with todc-utils. That library does not partition a history by key, so the
+/// function passes it a separate history for each key.
 pub fn todc_checker(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     let key_count = calls.iter().map(|call| call.key + 1).max().unwrap_or(0);
     let mut actions: Vec<Vec<(usize, usize, Action<ModelOp>)>> =
@@ -116,7 +117,7 @@ pub fn todc_checker(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     }
 }
 
-/// Returns a function that checks list-append transactions with adya.
+/// Generates `txn_count` list-append transactions from `seed`, and returns a function that checks them with adya.
 pub fn adya_checker(txn_count: usize, seed: u64) -> impl FnOnce() -> Option<bool> {
     let (mut operations, mut interner) = (Vec::new(), Interner::default());
     for_each_entry(txn_count, seed, |entry| {

@@ -9,7 +9,7 @@ use crate::rng::Rng;
 /// An operation and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Op {
-    /// A read that returned this value, which is `None` before the first write.
+    /// A read and its result. The result is `None` if the register had not been written yet.
     Read(Option<u32>),
     /// A write of this value.
     Write(u32),
@@ -27,13 +27,13 @@ impl Op {
     }
 }
 
-/// A call on a register.
+/// One operation on a register, from its invocation to its response.
 #[derive(Clone, Copy, Debug)]
 pub struct Call {
     pub key: u32,
     pub process: u32,
     pub op: Op,
-    /// The time of the invocation. All times in a history are distinct.
+    /// The logical time of the invocation. All times in a history are distinct.
     pub invoked_at: usize,
     /// The time of the response, or `None` if there was none.
     pub returned_at: Option<usize>,
@@ -47,17 +47,18 @@ pub struct HistoryParams {
     pub keys: usize,
     /// The number of distinct values, or 0 if every write has a unique value.
     pub values: usize,
-    /// The number of writes that get no response. Half of them take effect.
+    /// The number of writes that get no response. About half of these writes still take effect.
     pub unanswered: usize,
-    /// Whether one read near the end is stale.
+    /// Whether the history has one stale read near its end.
     pub has_stale_read: bool,
 }
 
-/// The state of a client: its process ID, the index of its pending call (`None` while it is idle), and whether that
-/// call has taken effect.
+/// The state of a simulated client.
 struct Client {
     process: u32,
+    /// The index of the pending call, or `None` while the client is idle.
     call_index: Option<usize>,
+    /// Whether the pending call has taken effect.
     has_taken_effect: bool,
 }
 
@@ -86,7 +87,7 @@ impl HistoryParams {
         })
     }
 
-    /// Generates the calls in invocation order. Failed operations are omitted.
+    /// Generates the calls in invocation order. A compare-and-set is omitted if its response reports a failure.
     pub fn generate_calls(&self, seed: u64) -> Vec<Call> {
         let mut rng = Rng::new(seed);
         let mut calls: Vec<Call> = Vec::with_capacity(self.operations);
@@ -139,6 +140,7 @@ impl HistoryParams {
             let call = &mut calls[index];
             let current = &mut state[call.key as usize];
             if !client.has_taken_effect {
+                // Spread the lost responses evenly over the history.
                 let should_lose_response = unanswered_count < self.unanswered
                     && invoked_count * (self.unanswered + 1) > unanswered_count * self.operations;
                 if should_lose_response && call.op.written_value().is_some() {
@@ -164,6 +166,7 @@ impl HistoryParams {
             }
             client.call_index = None;
             call.returned_at = Some(now);
+            // Put the stale read in the last tenth of the history.
             if !is_stale_read_done
                 && 10 * invoked_count > 9 * self.operations
                 && matches!(call.op, Op::Read(_))
@@ -182,13 +185,15 @@ impl HistoryParams {
     }
 }
 
-/// Returns the most recent value that would be stale for `read`, or `None` if there is none. A value is stale if it was
-/// certainly overwritten: some write of another value began after all writes of this value had returned, and itself
-/// returned before `read` began.
+/// Returns the most recent value that would be stale for `read`, or `None` if there is none. `failed[i]` says whether
+/// `calls[i]` failed.
+///
+/// A value is stale if it was certainly overwritten by a write of another value. That write must begin after all writes
+/// of the stale value have returned, and must return before `read` begins.
 fn stale_value(calls: &[Call], failed: &[bool], read: Call) -> Option<u32> {
     let mut last_return_by_value: BTreeMap<u32, usize> = BTreeMap::new();
-    // The invocation time and value of the two latest writes that returned before the read began, latest first. The two
-    // have different values.
+    // Among the writes that returned before the read began, track the latest write, and the latest write of any other
+    // value. Each is stored as (invocation time, value).
     let mut latest_writes: [Option<(usize, u32)>; 2] = [None; 2];
     for (index, call) in calls.iter().enumerate() {
         let Some(value) = call.op.written_value().filter(|_| call.key == read.key) else {

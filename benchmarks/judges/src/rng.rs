@@ -9,7 +9,7 @@ impl Rng {
         Rng(seed)
     }
 
-    /// Returns a random number below `bound`. The bias is negligible for small bounds.
+    /// Returns a random number in `0..bound`. The modulo bias is negligible for small bounds.
     pub fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);

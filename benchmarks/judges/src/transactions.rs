@@ -5,15 +5,15 @@ use crate::rng::Rng;
 /// The number of keys that are in use at any time.
 const ACTIVE_KEYS: usize = 10;
 
-/// The number of appends after which a key is replaced with a new one.
+/// The maximum number of appends to one key. A key that has reached this limit is replaced with a fresh key.
 const APPENDS_PER_KEY: u32 = 32;
 
 /// One operation within a transaction.
 #[derive(Clone, Debug)]
 pub enum MicroOp {
-    /// A read of a key, and the list that it returned.
+    /// A read: `(key, list that was read)`.
     Read(u32, Vec<u32>),
-    /// An append, as the key and the new element.
+    /// An append: `(key, new element)`.
     Append(u32, u32),
 }
 
@@ -24,7 +24,7 @@ pub struct Entry {
     pub micro_ops: Vec<MicroOp>,
 }
 
-/// Generates `txn_count` transactions from ten clients, and calls `on_entry` with each entry.
+/// Generates a history of `txn_count` transactions by ten clients, and passes each history entry to `on_entry`.
 pub fn for_each_entry(txn_count: usize, seed: u64, mut on_entry: impl FnMut(Entry)) {
     let mut rng = Rng::new(seed);
     let mut lists: Vec<(u32, Vec<u32>)> = (0..ACTIVE_KEYS as u32)

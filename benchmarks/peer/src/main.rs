@@ -1,5 +1,5 @@
-//! An echo node built on the `maelstrom-node` crate, following its documentation. The echo benchmark uses this node as
-//! a baseline.
+//! The baseline of the echo benchmark: an echo node that uses the third-party `maelstrom-node` crate. The code follows
+//! that crate's documentation.
 
 use std::sync::Arc;
 

@@ -1,8 +1,7 @@
-//! An echo node without a runtime. It does the least work possible with serde_json, so its
-//! throughput is roughly the upper bound for any runtime.
+//! A minimal echo node that uses `serde_json` directly instead of a node library. It does as little work as possible,
+//! so its throughput is roughly an upper bound for any such library.
 //!
-//! It does not validate its input, answers only `init` and `echo`, and does not support error replies, tasks, timers or
-//! RPCs.
+//! It answers only `init` and `echo`, and does not validate its input. It has no error replies, tasks, timers or RPCs.
 
 use std::io::{self, BufRead, BufWriter, Write};
 

@@ -34,13 +34,14 @@ impl Service for Counter {
         200
     }
 
+    /// Returns one final read for each client, and then `None`.
     fn final_request(&mut self) -> Option<Request> {
         self.final_read_count += 1;
         (self.final_read_count <= CLIENTS).then(|| Request::new("read", Value::Nil))
     }
 }
 
-/// A source of unique IDs.
+/// A correct generator of unique IDs. The field is the number of IDs issued so far.
 #[derive(Default)]
 pub struct IdGenerator(u64);
 
@@ -51,8 +52,9 @@ impl Service for IdGenerator {
 
     fn apply(&mut self, _: usize, _: &Request, _: &mut Rng) -> (Kind, Value) {
         self.0 += 1;
-        // Scramble the IDs, because IDs from different nodes are unordered. Multiplying by an odd
-        // number is a bijection, so it creates no duplicates.
+        // Scramble the IDs to imitate a real cluster, whose nodes issue IDs in no common order. Multiplying by an odd
+        // number creates no duplicates. The shift makes the ID fit in an `i64`, and creates no duplicates among the
+        // first 10^18 IDs.
         let id = self.0.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 1;
         (Kind::Ok, id.into())
     }

@@ -12,20 +12,20 @@ use super::{CLIENTS, Request, Service};
 /// The maximum number of messages per key in one poll.
 const POLL_LIMIT: usize = 100;
 
-/// A client starts to poll a newly assigned key this many messages before the end of the log.
+/// The number of existing messages that a client reads from a newly assigned key. The client skips all older messages.
 const BACKLOG: usize = 4;
 
 /// The logs of all keys, and each client's position in them.
 pub struct Logs {
     pool: KeyPool,
-    /// The log of each key, indexed by offset. The messages of a key are 1, 2, 3, and so on.
+    /// The log of each key, indexed by offset. Clients send the numbers 1, 2, 3, and so on as messages to each key.
     logs: BTreeMap<u64, Vec<u64>>,
     /// For each client, the next offset to poll for every assigned key.
     positions: Vec<BTreeMap<u64, usize>>,
     final_phase: FinalPhase,
 }
 
-/// The next action in the final phase of a history, in which one client reads all logs from the beginning.
+/// The next action of the final phase. In that phase, client 0 reads all logs from the beginning.
 enum FinalPhase {
     Assign,
     Poll,
@@ -36,6 +36,7 @@ impl Logs {
     /// Creates empty logs.
     pub fn new() -> Logs {
         Logs {
+            // The pool has 4 active keys at a time, and allows 1,024 writes per key.
             pool: KeyPool::new(4, 1024),
             logs: BTreeMap::new(),
             positions: vec![BTreeMap::new(); CLIENTS],
@@ -45,6 +46,8 @@ impl Logs {
 
     fn assign(&mut self, client: usize, keys: &[Value]) {
         let positions = &mut self.positions[client];
+        // In the final phase, start every key at offset 0. `final_request` has already set the phase to `Poll` by the
+        // time its `assign` request gets here.
         if let FinalPhase::Poll = self.final_phase {
             *positions = self.logs.keys().map(|&key| (key, 0)).collect();
             return;

@@ -1,8 +1,8 @@
-//! Generates long histories like those that the test harness, Eddy, records: concurrent clients use a service that is
-//! either correct or has one specific bug.
+//! Generates long histories for benchmarks. They resemble the histories that Eddy (the test harness) records. In each
+//! history, concurrent clients use a service that either is correct or has one specific bug.
 //!
 //! A [`Service`] generates operations and applies them. [`record_history`] decides when each operation begins, takes
-//! effect and ends. The seed is fixed, so the same kind of history and the same length always yield the same history.
+//! effect and ends. Generation is deterministic: a history depends only on its kind and its length.
 
 mod counters;
 mod logs;
@@ -23,16 +23,16 @@ use pool::Rng;
 /// The number of concurrent clients.
 const CLIENTS: usize = 10;
 
-/// The time between two entries of a history.
+/// The time between consecutive entries of a history.
 const ENTRY_INTERVAL: Duration = Duration::from_micros(50);
 
-/// A kind of history.
+/// A recipe for generating histories of one workload.
 pub struct HistoryKind {
-    /// The name on the command line.
+    /// The name that selects this kind of history on the command line.
     pub name: &'static str,
-    /// A description of the operations, for the printed table.
+    /// A description of the operations, which is printed in the table of results.
     pub description: &'static str,
-    /// The expected verdict.
+    /// The verdict that the checker should return.
     pub verdict: Verdict,
     workload: fn() -> AnyWorkload,
     /// Creates the service for a history with the given number of operations.
@@ -40,6 +40,9 @@ pub struct HistoryKind {
 }
 
 /// Every kind of history.
+///
+/// Some services take a number that controls stale reads. For example, `Lists::new(100)` makes one in 100 reads stale,
+/// and `Lists::new(0)` makes none stale.
 pub const HISTORY_KINDS: [HistoryKind; 10] = [
     HistoryKind {
         name: "broadcast",
@@ -114,17 +117,17 @@ pub const HISTORY_KINDS: [HistoryKind; 10] = [
 ];
 
 impl HistoryKind {
-    /// Returns the kind of history with this name.
+    /// Returns the kind of history that is called `name`, if there is one.
     pub fn from_name(name: &str) -> Option<&'static HistoryKind> {
         HISTORY_KINDS.iter().find(|kind| kind.name == name)
     }
 
-    /// Returns the workload whose checker applies to this history.
+    /// Returns the workload whose checker applies to this kind of history.
     pub fn workload(&self) -> AnyWorkload {
         (self.workload)()
     }
 
-    /// Generates a history with this number of operations.
+    /// Generates a history with the given number of operations.
     pub fn generate(&self, operations: usize) -> History {
         record_history(&mut *(self.service)(operations), operations)
     }
@@ -135,26 +138,26 @@ trait Service {
     /// Generates a client's next request.
     fn next_request(&mut self, client: usize, rng: &mut Rng) -> Request;
 
-    /// Applies a request, and returns the type (`Ok` or `Fail`) and the value of its completion.
+    /// Applies a request and returns its outcome (`Kind::Ok` or `Kind::Fail`) and its result.
     fn apply(&mut self, client: usize, request: &Request, rng: &mut Rng) -> (Kind, Value);
 
-    /// Returns *n* such that one in *n* operations gets no response. Half of those operations take
-    /// effect.
+    /// Returns the average number of operations per lost response. For example, 200 means that one in 200 operations
+    /// gets no response. Half of the unanswered operations still take effect.
     fn ops_per_lost_response(&self) -> u64 {
         u64::MAX
     }
 
-    /// Resets the state of a client that got no response. As in Jepsen, that client continues under a new process ID.
+    /// Resets a client's state after a lost response. As in Jepsen, the client continues under a new process ID.
     fn on_client_restart(&mut self, _client: usize) {}
 
-    /// Returns the next request of the final phase, in which a single client runs alone, or `None`
-    /// if the phase is over.
+    /// Returns the next request of the final phase, or `None` if that phase is over. In the final phase, a single
+    /// client runs alone.
     fn final_request(&mut self) -> Option<Request> {
         None
     }
 }
 
-/// An operation to perform.
+/// A client's request to the service.
 #[derive(Clone)]
 struct Request {
     /// The name of the operation, such as `read`. Jepsen calls it `:f`.
@@ -175,7 +178,8 @@ impl Request {
 enum ClientState {
     Idle,
     Invoked(Request),
-    /// The operation has taken effect. The fields are its name, and the type and value of its completion.
+    /// The service has applied the request, but the completion is not recorded yet. The fields are the operation's
+    /// name, outcome and result.
     Applied(&'static str, Kind, Value),
 }
 
@@ -183,6 +187,7 @@ enum ClientState {
 fn record_history(service: &mut dyn Service, operations: usize) -> History {
     let mut rng = Rng::new(operations as u64);
     let mut history = History::default();
+    // Each client has a process ID and a state.
     let mut clients: Vec<(u64, ClientState)> = (0..CLIENTS as u64)
         .map(|id| (id, ClientState::Idle))
         .collect();

@@ -1,4 +1,4 @@
-//! A seeded random number generator, and the pool of active keys that operations sample from.
+//! A seeded random number generator, and a pool that supplies the keys for generated operations.
 
 /// The SplitMix64 pseudorandom number generator (Steele, Lea and Flood 2014).
 pub struct Rng(u64);
@@ -26,24 +26,26 @@ impl Rng {
         self.below(n) == 0
     }
 
-    /// Samples a number *i* with probability 2^-(*i* + 1), and returns the smaller of *i* and `max`.
+    /// Returns 0 with probability 1/2, 1 with probability 1/4, and so on. The result is capped at `max`.
     fn sample_geometric(&mut self, max: usize) -> usize {
         (self.next().trailing_zeros() as usize).min(max)
     }
 }
 
-/// A fixed number of active keys, each of which is replaced after `max_writes_per_key` writes. Each active key occupies
-/// a slot. As in the test harness's workloads, the first slot is chosen half of the time, the second a quarter of the
-/// time, and so on.
+/// A fixed number of slots, each of which holds one key. After `max_writes_per_key` writes, a key is replaced by a new
+/// key.
+///
+/// Sampling is skewed in the same way as in the test harness's workloads. The first slot is chosen with probability
+/// 1/2, the second with probability 1/4, and so on.
 pub struct KeyPool {
-    /// The key in each slot, and the number of writes to it.
+    /// For each slot, its current key and the number of writes to that key.
     slots: Vec<(u64, u64)>,
     next_key: u64,
     max_writes_per_key: u64,
 }
 
 impl KeyPool {
-    /// Creates a pool of `key_count` active keys.
+    /// Creates a pool with `key_count` slots.
     pub fn new(key_count: u64, max_writes_per_key: u64) -> KeyPool {
         KeyPool {
             slots: (0..key_count).map(|key| (key, 0)).collect(),
@@ -57,7 +59,7 @@ impl KeyPool {
         self.slots[rng.sample_geometric(self.slots.len() - 1)].0
     }
 
-    /// Samples a key to write, and returns it with the next value for that key: 1, 2, 3, and so on.
+    /// Samples a key to write. Returns the key and the value to write to it. A key's values count up from 1.
     pub fn sample_write(&mut self, rng: &mut Rng) -> (u64, u64) {
         let last_slot = self.slots.len() - 1;
         let (key, write_count) = &mut self.slots[rng.sample_geometric(last_slot)];

@@ -1,4 +1,4 @@
-//! Simulated registers. Each is used for a fixed number of operations and then replaced.
+//! Simulated registers. Each register has a key. After a fixed number of operations, the clients move on to a new key.
 
 use std::collections::BTreeMap;
 
@@ -11,17 +11,17 @@ use super::{Request, Service};
 /// The number of operations on each key.
 const OPERATIONS_PER_KEY: u64 = 100;
 
-/// A key-value store.
+/// A key-value store that holds one register per key.
 pub struct Registers {
     request_count: u64,
-    /// The value of each key before and after its latest change.
+    /// The previous value and the current value of each key.
     values: BTreeMap<u64, [Value; 2]>,
     /// On average, one read out of this many returns the previous value. Zero disables stale reads.
     reads_per_stale_read: u64,
 }
 
 impl Registers {
-    /// Creates a store.
+    /// Creates an empty store. On average, one in `reads_per_stale_read` reads is stale. Zero disables stale reads.
     pub fn new(reads_per_stale_read: u64) -> Registers {
         Registers {
             request_count: 0,

@@ -6,7 +6,7 @@ use eddy::history::Kind;
 use super::pool::Rng;
 use super::{Request, Service};
 
-/// A correct set. Reads are rare, because each returns all elements.
+/// A correct set. Its clients rarely read it, because each read returns all elements.
 pub struct CorrectSet {
     add_function: &'static str,
     request_count: usize,
@@ -16,8 +16,8 @@ pub struct CorrectSet {
 }
 
 impl CorrectSet {
-    /// Creates an empty set. `add_function` is the name of the insert operation in the history. `operations` is the
-    /// length of the history, which includes five reads at regular intervals.
+    /// Creates an empty set. `add_function` is the name that the history uses for adding an element. `operations` is
+    /// the number of operations in the history, which will include about five evenly spaced reads.
     pub fn new(add_function: &'static str, operations: usize) -> CorrectSet {
         CorrectSet {
             add_function,

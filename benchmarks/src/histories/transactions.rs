@@ -8,7 +8,8 @@ use eddy::history::Kind;
 use super::pool::{KeyPool, Rng};
 use super::{Request, Service};
 
-/// Generates a transaction of 1 to 4 micro-operations. `write_function` is the name of a write in the history.
+/// Generates a transaction of 1 to 4 micro-operations. `write_function` is the function name to use for writes, such as
+/// `append`.
 fn generate_txn(pool: &mut KeyPool, write_function: &str, rng: &mut Rng) -> Request {
     let micro_ops = (0..=rng.below(4)).map(|_| {
         let (f, key, value) = if rng.one_in(2) {
@@ -22,8 +23,8 @@ fn generate_txn(pool: &mut KeyPool, write_function: &str, rng: &mut Rng) -> Requ
     Request::new("txn", Value::Vector(micro_ops.collect()))
 }
 
-/// Executes the micro-operations of a transaction in order. `apply_op` takes a key and the value to write, or
-/// `nil` for a read, and returns the micro-operation's result.
+/// Executes the micro-operations of a transaction in order. `apply_op` executes one micro-operation and returns its
+/// result. Its arguments are the key and the value to write, which is `nil` for a read.
 fn execute_txn(request: &Request, mut apply_op: impl FnMut(u64, &Value) -> Value) -> (Kind, Value) {
     let micro_ops = request.argument.as_seq().unwrap_or_default().iter();
     let micro_ops = micro_ops.map(|micro_op| {
@@ -40,12 +41,13 @@ fn execute_txn(request: &Request, mut apply_op: impl FnMut(u64, &Value) -> Value
 pub struct Lists {
     pool: KeyPool,
     lists: BTreeMap<u64, Vec<Value>>,
-    /// On average, one read out of this many omits the last one or two elements. Zero disables stale reads.
+    /// On average, one in this many reads is stale: it omits the last one or two elements of the list. Zero disables
+    /// stale reads.
     reads_per_stale_read: u64,
 }
 
 impl Lists {
-    /// Creates empty lists.
+    /// Creates an empty store. On average, one in `reads_per_stale_read` reads is stale. Zero disables stale reads.
     pub fn new(reads_per_stale_read: u64) -> Lists {
         Lists {
             pool: KeyPool::new(10, 16),

@@ -1,7 +1,8 @@
-//! Checks that `eddy test NAME --swarm` finds the flaws in flawed programs, and accepts correct programs.
+//! Checks that `eddy test NAME --swarm` finds known flaws, and that it accepts correct programs.
 //!
-//! A *swarm* is a search over many short runs, each with a cluster and faults that are generated from a seed. A *flaw*
-//! is a known mistake in a program. *Shrinking* a failed run reduces it to a smaller run that still fails.
+//! A *swarm* is a series of short runs that searches for bugs. Each run generates its cluster and its faults from a
+//! seed. A *flaw* is a known bug in a program. To *shrink* a failed run is to reduce it to a smaller run that still
+//! fails.
 
 mod search;
 
@@ -11,7 +12,7 @@ use crate::metrics::{Table, Target};
 use crate::{nodes, program_path};
 use search::{ProgramUnderTest, ShrinkResult};
 
-/// The arguments of `nodes/flawed/raft.py` that select a flaw.
+/// The flaws of `nodes/flawed/raft.py`. The program takes one of these names as its argument.
 const RAFT_FLAWS: [&str; 10] = [
     "definite-timeout",
     "local-read",
@@ -25,10 +26,10 @@ const RAFT_FLAWS: [&str; 10] = [
     "vote-twice",
 ];
 
-/// The argument that runs `raft.py` without a flaw.
+/// The argument that makes `raft.py` run without a flaw.
 const NO_FLAW: &str = "none";
 
-/// The arguments of `nodes/flawed/node.go` that select a flaw, each with the challenge that the flaw applies to.
+/// The flaws of `nodes/flawed/node.go`. Each pair holds the program's argument and the challenge that exposes the flaw.
 const GO_FLAWS: [(&str, &str); 4] = [
     ("unlocked-read", "2"),
     ("aliased-batch", "3c"),
@@ -36,10 +37,10 @@ const GO_FLAWS: [(&str, &str); 4] = [
     ("unseen-own-writes", "6c"),
 ];
 
-/// A commit whose `lin-kv` can serve a stale read after a leader is re-elected.
+/// An old Git commit of this repository. Its `lin-kv` solution can serve a stale read after a leader is re-elected.
 const STALE_READ_COMMIT: &str = "e9065ed";
 
-/// The solutions, each with the challenge or workload that it is tested against.
+/// This project's solutions. Each pair holds the name of a program and the challenge or workload that tests it.
 const SOLUTIONS: [(&str, &str); 13] = [
     ("echo", "1"),
     ("unique-ids", "2"),
@@ -60,7 +61,7 @@ const SOLUTIONS: [(&str, &str); 13] = [
 struct FoundFlaw<'a> {
     node: &'a ProgramUnderTest,
     seed: u64,
-    /// The time that the search took.
+    /// The duration of the search.
     seconds: f64,
 }
 
@@ -69,7 +70,8 @@ struct FoundFlaw<'a> {
 ///
 /// # Errors
 ///
-/// Returns an error if a name is unknown, if Go, Python or a built program is missing, or if a swarm is inconclusive.
+/// Returns an error if a name is unknown or a swarm is inconclusive. Also returns an error if Go or Python is not
+/// installed, or if a program has not been built.
 pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<()> {
     check_names(names)?;
     let is_selected =
@@ -149,7 +151,8 @@ fn go_node(flaw: &str, challenge: &'static str) -> Result<ProgramUnderTest> {
     })
 }
 
-/// Adds a row for each flawed program and one for their total. Returns the flaws that were found.
+/// Runs a swarm on each flawed program, and returns the flaws that were found. Adds a row to the table for each
+/// program, and a final row with the number of flaws found.
 fn find_flaws<'a>(
     table: &mut Table,
     label: &str,
@@ -178,8 +181,8 @@ fn find_flaws<'a>(
     Ok(found_flaws)
 }
 
-/// Adds a row for each shrunk failure. The targets apply to every failure, so they are compared with the longest time
-/// and the largest result.
+/// Shrinks the failed run of each flaw, and adds a row for it. Then adds two rows for the worst cases: the longest time
+/// to shrink a run, and the most operations left in a shrunk run. Only these two rows have targets.
 fn shrink_raft_failures(table: &mut Table, found_flaws: &[FoundFlaw<'_>]) -> Result<()> {
     if found_flaws.is_empty() {
         return Ok(());
@@ -229,8 +232,8 @@ fn find_stale_read(table: &mut Table) -> Result<()> {
     Ok(())
 }
 
-/// Adds a row with the number of seeds for which a correct program fails. A swarm stops at its
-/// first failure, so a new swarm continues with the remaining seeds.
+/// Adds a row with the number of *false alarms*: seeds that fail although the program is correct. A swarm stops at its
+/// first failure, so after each failure this function starts a new swarm on the remaining seeds.
 fn count_false_alarms(table: &mut Table, node: &ProgramUnderTest, seed_count: u64) -> Result<()> {
     let (mut first_seed, mut false_alarms) = (1, 0);
     while first_seed <= seed_count {

@@ -1,5 +1,7 @@
-//! Runs `eddy test NAME --swarm` once, and parses the results. A *swarm* searches for a failure in many short runs,
-//! each with a cluster and faults that are generated from a seed.
+//! Runs one swarm with `eddy test NAME --swarm`, and parses the results.
+//!
+//! Eddy is the test harness. A *swarm* searches for a failure by executing many short runs. Each run generates its
+//! cluster and its faults from a seed.
 
 use std::ffi::OsString;
 use std::fs;
@@ -14,14 +16,14 @@ use serde_json::Value;
 
 use crate::program_path;
 
-/// Eddy's exit code for a program that fails.
+/// The code with which Eddy exits if the program under test fails.
 const NOT_SOLVED: i32 = 1;
 
 /// A program under test.
 pub struct ProgramUnderTest {
-    /// The name in the table.
+    /// The program's name in the benchmark's output.
     pub name: String,
-    /// The challenge or workload, as an argument for `eddy test`.
+    /// The name of the challenge or workload, which is passed to `eddy test`.
     pub challenge: &'static str,
     pub program: PathBuf,
     pub arguments: Vec<OsString>,
@@ -30,11 +32,13 @@ pub struct ProgramUnderTest {
 /// The result of a swarm, as `--json` prints it.
 #[derive(Deserialize)]
 pub struct SearchResult {
-    /// Eddy's overall result, which is `solved` for a program that passes.
+    /// Eddy's overall result. It is `solved` if the program passes.
     assessment: String,
+    /// Eddy's reason for the assessment, if it gives one.
     reason: Option<String>,
+    /// The number of runs, one per seed.
     runs: u64,
-    /// The time until the first failure, or until the search ended without one.
+    /// How long the search took. The search ends at the first failure, if there is one.
     #[serde(rename = "wall-s")]
     pub seconds: f64,
     pub failure: Option<Failure>,
@@ -49,21 +53,21 @@ pub struct Failure {
     pub replay: String,
 }
 
-/// The result of shrinking a failure, which means searching for a smaller run that still fails.
+/// The result of shrinking a failure. *Shrinking* searches for a smaller run that still fails.
 pub struct ShrinkResult {
     /// The time that the shrinking took.
     pub seconds: f64,
-    /// The number of operations in the smallest failing run, which may be the original run.
+    /// The number of operations in the smallest failing run. If no smaller run fails, the original run is the smallest.
     pub operations: u64,
 }
 
 impl ProgramUnderTest {
-    /// Searches for a bug within Eddy's default limits on a swarm.
+    /// Runs a swarm until it finds a failure or reaches Eddy's default limits.
     pub fn search(&self) -> Result<SearchResult> {
         self.search_with(&["--json"])
     }
 
-    /// Searches these seeds, and stops at the first failure.
+    /// Runs a swarm with the given seeds only, and stops at the first failure.
     pub fn search_seeds(&self, seeds: RangeInclusive<u64>) -> Result<SearchResult> {
         let seeds = format!("--seeds={}..{}", seeds.start(), seeds.end());
         self.search_with(&["--json", &seeds])
@@ -87,8 +91,8 @@ impl ProgramUnderTest {
         })
     }
 
-    /// Runs a swarm. Returns an error if the swarm is inconclusive, which means that it reports neither a failure nor
-    /// `solved`.
+    /// Runs a swarm with the given command-line options. Returns an error if the swarm is inconclusive: it found no
+    /// failure, but Eddy did not report `solved` either.
     fn search_with(&self, options: &[&str]) -> Result<SearchResult> {
         let output = self.run_swarm(options, temporary_directory()?.path())?;
         let search: SearchResult = serde_json::from_slice(&output.stdout).with_context(|| {
@@ -119,8 +123,8 @@ impl ProgramUnderTest {
 }
 
 impl SearchResult {
-    /// Returns the seed that exposed a bug. A run that merely aborted does not count, because the cause may be a node
-    /// that failed to start rather than the bug.
+    /// Returns the seed that exposed a bug, if any. A run that merely aborted does not count. Such a run may be
+    /// unrelated to the bug: for example, a node may have failed to start.
     pub fn bug_seed(&self) -> Option<u64> {
         let failure = self.failure.as_ref()?;
         (failure.anomalies != ["aborted"]).then_some(failure.seed)
