@@ -65,12 +65,12 @@ pub mod flood {
     pub struct Flood;
 
     impl Flood {
-        /// Creates a node. With `Graph::Topology`, `retries` determines whether the node retries unacknowledged
+        /// Creates a node. With `Graph::Topology`, `should_retry` determines whether the node retries unacknowledged
         /// messages. With a tree or a star, the node always retries them.
         #[allow(clippy::new_ret_no_self, reason = "a rename would break callers")]
-        pub fn new(cx: &Context, graph: Graph, retries: bool) -> AnyNode {
+        pub fn new(cx: &Context, graph: Graph, should_retry: bool) -> AnyNode {
             let strategy = match graph {
-                Graph::Topology if !retries => Strategy::Flood,
+                Graph::Topology if !should_retry => Strategy::Flood,
                 Graph::Topology => Strategy::Retry,
                 Graph::Tree => Strategy::Tree,
                 Graph::Star => Strategy::Star,

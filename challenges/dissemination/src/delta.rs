@@ -76,8 +76,9 @@ impl SendState {
             self.acked_version = acked_version;
             self.sent_version = self.sent_version.max(acked_version);
             if !self.reported_items.is_empty() {
-                let is_unacked = |origin, upto| {
-                    logs.upto(origin) < upto || logs.last_changed_version(origin) > acked_version
+                let is_unacked = |origin, item_number| {
+                    logs.upto(origin) < item_number
+                        || logs.last_changed_version(origin) > acked_version
                 };
                 self.reported_items.retain(is_unacked);
             }
@@ -156,7 +157,7 @@ impl ReceiveState {
 
     /// Removes the gaps that have been filled, and advances the base.
     pub(crate) fn close_gaps<T: Item>(&mut self, logs: &Logs<T>) {
-        let is_held = |&(origin, upto): &(Origin, u64)| logs.upto(origin) >= upto;
+        let is_held = |&(origin, item_number): &(Origin, u64)| logs.upto(origin) >= item_number;
         if self.gaps.len() > MAX_GAPS {
             self.gaps.remove(0);
         }
@@ -237,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn ack_prunes_covered_items() {
+    fn reported_items_are_forgotten_once_their_version_is_acknowledged() {
         let mut outgoing = SendState::default();
         outgoing.reported_items.raise(ORIGIN, 3);
         outgoing.acknowledge(2, &logs_with_items(3));

@@ -55,25 +55,25 @@ impl<T: Item> StarNode<T> {
     }
 
     fn send_to_other_hubs(&mut self, gossip: &Gossip<T>) {
-        let replacements = std::mem::take(&mut self.exchange.failover_hubs);
-        let replaced_groups: BTreeSet<usize> = replacements
+        let replacement_hubs = std::mem::take(&mut self.exchange.failover_hubs);
+        let failed_over_groups: BTreeSet<usize> = replacement_hubs
             .iter()
             .map(|hub| self.groups.group_of(*hub))
             .collect();
         let first_nodes = self.groups.first_nodes();
         let default_hubs =
-            first_nodes.filter(|&first| !replaced_groups.contains(&self.groups.group_of(first)));
-        let is_in_other_group = |hub: &usize| {
+            first_nodes.filter(|&first| !failed_over_groups.contains(&self.groups.group_of(first)));
+        let needs_direct_message = |hub: &usize| {
             let in_same_group = |node| self.groups.in_same_group(*hub, node);
             !in_same_group(self.me) && !in_same_group(self.hub)
         };
         for hub in default_hubs
-            .chain(replacements.iter().copied())
-            .filter(is_in_other_group)
+            .chain(replacement_hubs.iter().copied())
+            .filter(needs_direct_message)
         {
             self.outgoing.push((hub, gossip.clone()));
         }
-        self.exchange.failover_hubs = replacements;
+        self.exchange.failover_hubs = replacement_hubs;
     }
 
     /// Returns the current hubs of the groups that have failed over. A group has failed over if any of its nodes other
@@ -81,8 +81,10 @@ impl<T: Item> StarNode<T> {
     /// empty until a node fails.
     pub(crate) fn failover_hubs(&self) -> Vec<usize> {
         let follower_hubs = || self.served_peers(Level::Hubs);
-        let replacements = follower_hubs().filter(|&hub| !self.groups.is_first(hub));
-        let groups: BTreeSet<usize> = replacements.map(|hub| self.groups.group_of(hub)).collect();
+        let replacement_hubs = follower_hubs().filter(|&hub| !self.groups.is_first(hub));
+        let groups: BTreeSet<usize> = replacement_hubs
+            .map(|hub| self.groups.group_of(hub))
+            .collect();
         if groups.is_empty() {
             return Vec::new();
         }
@@ -96,14 +98,14 @@ impl<T: Item> StarNode<T> {
     /// If `Windows::direct` is set, every node sends its own items directly. Otherwise, only hubs send directly: each
     /// hub sends its group's items to the other groups.
     pub(crate) fn record_direct_items(&mut self, from: usize, items: &[(Origin, u64)]) {
-        let is_direct = |origin: Origin| match self.windows.direct {
+        let is_sent_directly = |origin: Origin| match self.windows.direct {
             Some(_) => origin.node == from,
             None => self.groups.in_same_group(origin.node, from),
         };
         if self.windows.direct.is_none() && self.groups.in_same_group(from, self.me) {
             return;
         }
-        for &(origin, upto) in items.iter().filter(|(origin, _)| is_direct(*origin)) {
+        for &(origin, upto) in items.iter().filter(|(origin, _)| is_sent_directly(*origin)) {
             self.logs.record_direct_send(origin, upto);
         }
     }

@@ -30,13 +30,13 @@ impl<T: Item> StarNode<T> {
         self.choose_hub();
         self.record_topology_change();
         if peer == previous_hub {
-            self.follow_next_hub(now);
+            self.switch_to_next_hub(now);
         }
     }
 
     /// Switches to the next hub candidate, after the previous hub has become unreachable. That candidate may be
     /// unreachable too, so each consecutive failure doubles the number of candidates that are probed at once.
-    fn follow_next_hub(&mut self, now: Instant) {
+    fn switch_to_next_hub(&mut self, now: Instant) {
         let probe_count = 1 << self.consecutive_hub_failures.min(10);
         self.consecutive_hub_failures += 1;
         let candidates = self.groups.candidates(self.me);
@@ -120,10 +120,10 @@ impl<T: Item> StarNode<T> {
         let suspicion = self.links[peer].suspicion()?;
         let hub = self.hub();
         let should_probe = if self.groups.precedes(peer, self.me) {
-            let is_in_group = self.groups.in_same_group(peer, self.me);
+            let is_in_same_group = self.groups.in_same_group(peer, self.me);
             !self.groups.precedes(hub, self.me)
                 || self.hub_of(hub) == peer
-                || is_in_group && self.is_hub()
+                || is_in_same_group && self.is_hub()
         } else {
             self.is_responsible_for(peer)
         };

@@ -9,7 +9,7 @@ use crate::Windows;
 
 /// The size of the largest cluster that needs only one hub. With `Windows::balanced`, the hub exchanges two messages
 /// with each node every 385 ms. For 64 nodes, that is about 330 messages per second.
-const MAX_STAR_SIZE: usize = 64;
+const MAX_SMALL_CLUSTER_SIZE: usize = 64;
 
 /// The assignment of nodes to groups. A node is identified by its index in the cluster's node list.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +23,7 @@ impl Groups {
     /// Divides `node_count` nodes into groups. `windows` holds the batching settings. If `windows.direct` is set, nodes
     /// send directly to each other, and the hub only repairs losses. A cluster of any size is then a single group.
     pub(crate) fn new(node_count: usize, windows: Windows) -> Self {
-        let is_single_group = node_count <= MAX_STAR_SIZE || windows.direct.is_some();
+        let is_single_group = node_count <= MAX_SMALL_CLUSTER_SIZE || windows.direct.is_some();
         let group_size = if is_single_group {
             node_count.max(1)
         } else {
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn small_or_direct_send_cluster_has_one_group() {
+    fn cluster_has_one_group_if_it_is_small_or_sends_directly() {
         for groups in [
             groups_for(1),
             groups_for(64),

@@ -110,8 +110,8 @@ impl<T: Item> StarNode<T> {
                 // (that group's default hub). Remove the first nodes from `known_peers` to avoid duplicates.
                 let known_peers = known_peers.filter(move |&peer| !self.groups.is_first(peer));
                 let first_nodes = self.groups.first_nodes();
-                let other_hubs = first_nodes.filter(move |&peer| self.level_of(peer) == level);
-                Box::new(other_hubs.chain(known_peers).filter(is_served))
+                let default_hubs = first_nodes.filter(move |&peer| self.level_of(peer) == level);
+                Box::new(default_hubs.chain(known_peers).filter(is_served))
             }
             _ => Box::new(known_peers.filter(is_served)),
         }

@@ -48,13 +48,13 @@ struct WireRun<T> {
 
 impl<T: Serialize> Serialize for Run<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let is_contiguous = self.upto - self.after == self.items.len() as u64;
+        let has_gaps = self.upto - self.after != self.items.len() as u64;
         let numbers = || self.items.iter().map(|(number, _)| *number).collect();
         WireRun {
             origin: self.origin,
             after: self.after,
             items: self.items.iter().map(|(_, item)| item).collect(),
-            numbers: (!is_contiguous).then(|| (numbers(), self.upto)),
+            numbers: has_gaps.then(|| (numbers(), self.upto)),
         }
         .serialize(serializer)
     }
@@ -64,13 +64,13 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Run<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let run = WireRun::<T>::deserialize(deserializer)?;
         let count = run.items.len() as u64;
-        let contiguous_upto = run
+        let gapless_upto = run
             .after
             .checked_add(count)
             .ok_or_else(|| D::Error::custom("the end of a run is out of range"))?;
         let (numbers, upto) = run
             .numbers
-            .unwrap_or_else(|| ((run.after + 1..=contiguous_upto).collect(), contiguous_upto));
+            .unwrap_or_else(|| ((run.after + 1..=gapless_upto).collect(), gapless_upto));
         let is_ascending = numbers.is_sorted_by(|a, b| a < b);
         let is_in_range = numbers.iter().all(|n| (run.after + 1..=upto).contains(n));
         if !is_ascending || !is_in_range || numbers.len() != run.items.len() || upto < run.after {

@@ -25,7 +25,7 @@ pub(crate) struct Logs<T: Item> {
     logs: Table<T>,
     /// For each node, the table position of its most recently added log. A node starts a new log whenever it restarts,
     /// so it can have several logs. `Log::other_incarnation` links the logs of one node into a list.
-    by_node: Vec<Option<Position>>,
+    last_log_by_node: Vec<Option<Position>>,
     /// The position of the most recently changed log. `Log::prev` and `Log::next` link all logs in the order of their
     /// last change, and this log is the tail of that list.
     last_changed: Option<Position>,
@@ -33,7 +33,7 @@ pub(crate) struct Logs<T: Item> {
     latest_by_key: BTreeMap<(Origin, T::Key), u64>,
     /// Maps an origin and an item number to the number of *current* keys in that item. A key stops being current when a
     /// later item has the same key. An item that loses its last current key is *superseded*, and is dropped.
-    key_counts: BTreeMap<(Origin, u64), usize>,
+    current_key_counts: BTreeMap<(Origin, u64), usize>,
     /// Runs that arrived out of order, keyed by origin and by `Run::after`.
     out_of_order_runs: BTreeMap<(Origin, u64), Run<T>>,
     version: u64,
@@ -44,10 +44,10 @@ impl<T: Item> Logs<T> {
     pub(crate) fn new(node_count: usize) -> Self {
         Self {
             logs: Table::new(),
-            by_node: vec![None; node_count],
+            last_log_by_node: vec![None; node_count],
             last_changed: None,
             latest_by_key: BTreeMap::new(),
-            key_counts: BTreeMap::new(),
+            current_key_counts: BTreeMap::new(),
             out_of_order_runs: BTreeMap::new(),
             version: 0,
         }
@@ -64,7 +64,7 @@ impl<T: Item> Logs<T> {
 
     /// Returns the position of an origin's log, if there is one.
     fn find_position(&self, origin: Origin) -> Option<Position> {
-        let mut position = self.by_node.get(origin.node).copied()??;
+        let mut position = self.last_log_by_node.get(origin.node).copied()??;
         while self.logs[position].origin != origin {
             position = self.logs[position].other_incarnation?;
         }
@@ -164,8 +164,8 @@ impl<T: Item> Logs<T> {
         }
         self.append_run(run, new_items);
         while !self.out_of_order_runs.is_empty() {
-            let adjacent_keys = (origin, 0)..=(origin, self.upto(origin));
-            let Some((&key, _)) = self.out_of_order_runs.range(adjacent_keys).next() else {
+            let mergeable_range = (origin, 0)..=(origin, self.upto(origin));
+            let Some((&key, _)) = self.out_of_order_runs.range(mergeable_range).next() else {
                 return;
             };
             if let Some(run) = self.out_of_order_runs.remove(&key) {
@@ -243,7 +243,7 @@ impl<T: Item> Logs<T> {
             item,
         });
         if !keys.is_empty() {
-            self.key_counts.insert((origin, number), keys.len());
+            self.current_key_counts.insert((origin, number), keys.len());
         }
         for key in keys {
             if let Some(replaced_number) = self.latest_by_key.insert((origin, key), number) {
@@ -255,7 +255,7 @@ impl<T: Item> Logs<T> {
     /// Records that one key of item `number` is no longer current. Drops the item if that was its last current key.
     fn release_key(&mut self, position: Position, number: u64) {
         let log = &mut self.logs[position];
-        let Entry::Occupied(mut count) = self.key_counts.entry((log.origin, number)) else {
+        let Entry::Occupied(mut count) = self.current_key_counts.entry((log.origin, number)) else {
             return;
         };
         *count.get_mut() -= 1;
@@ -278,9 +278,9 @@ impl<T: Item> Logs<T> {
             items: VecDeque::new(),
             prev: None,
             next: None,
-            other_incarnation: self.by_node[origin.node],
+            other_incarnation: self.last_log_by_node[origin.node],
         });
-        self.by_node[origin.node] = Some(position);
+        self.last_log_by_node[origin.node] = Some(position);
         position
     }
 

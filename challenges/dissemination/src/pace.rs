@@ -37,20 +37,21 @@ const FIRST_ROUND_DELAY: Duration = Duration::from_millis(300);
 /// interval, an item is delivered within 590 ms even if each of its two hops takes 200 ms instead of the usual 100 ms.
 const STARTUP_INTERVAL: Duration = Duration::from_millis(190);
 
-/// The maximum number of rounds that use `STARTUP_INTERVAL`. These rounds take about 1.3 s in total. Without this
-/// limit, a hub would use the short interval forever on a network whose latency never becomes steady.
-const STARTUP_ROUNDS: u32 = 6;
+/// The maximum number of rounds that use `STARTUP_INTERVAL`. These rounds take about 1.3 s in total. A non-root hub
+/// allows twice as many rounds. Without a limit, a hub would use the short interval forever on a network whose latency
+/// never becomes steady.
+const MAX_STARTUP_ROUNDS: u32 = 6;
 
 /// An overdue item gets no extra round if the next scheduled round is due within this time.
 const OVERDUE_TOLERANCE: Duration = Duration::from_millis(30);
 
 /// The minimum delay before an extra round. Overdue items often arrive close together, and the delay lets them share
 /// one round.
-const OVERDUE_DELAY: Duration = Duration::from_millis(5);
+const MIN_EXTRA_ROUND_DELAY: Duration = Duration::from_millis(5);
 
 /// The jitter at which a hub stops sending extra rounds for overdue items. With this much jitter, too many items would
 /// be overdue.
-const MAX_JITTER: Duration = Duration::from_millis(100);
+const EXTRA_ROUND_JITTER_LIMIT: Duration = Duration::from_millis(100);
 
 /// The maximum time that items wait for a round after a partition heals. Nodes reconnect one at a time, so a shorter
 /// delay would cause many extra rounds.
@@ -113,10 +114,10 @@ impl<T: Item> StarNode<T> {
             .hub_rounds
             .last_round_at
             .filter(|_| is_timetable_current && !has_overdue_items);
-        let earliest =
+        let previous_round_at =
             last_round_at.map(|last_round_at| last_round_at.max(now - self.min_round_gap()));
-        earliest
-            .and_then(|earliest| self.common_round_at(Level::Hubs, earliest))
+        previous_round_at
+            .and_then(|previous_round_at| self.common_round_at(Level::Hubs, previous_round_at))
             .unwrap_or_else(|| self.earliest_round_at(Level::Hubs).max(now))
     }
 
@@ -148,8 +149,9 @@ impl<T: Item> StarNode<T> {
     /// Handles items that have just arrived after waiting at their sender, and schedules an extra round for them if
     /// necessary. With high jitter or several hubs, extra rounds would cost too many messages, so none is scheduled.
     pub(crate) fn record_sender_wait(&mut self, waited: Duration, now: Instant) {
-        let are_delays_rare = self.rtt.jitter() < MAX_JITTER && !self.groups.has_multiple_groups();
-        if !waited.is_zero() && are_delays_rare {
+        let allows_extra_rounds =
+            self.rtt.jitter() < EXTRA_ROUND_JITTER_LIMIT && !self.groups.has_multiple_groups();
+        if !waited.is_zero() && allows_extra_rounds {
             self.schedule_overdue_round(waited, now);
         }
     }
@@ -161,7 +163,7 @@ impl<T: Item> StarNode<T> {
             return;
         }
         let remaining_wait = self.windows.round.saturating_sub(waited);
-        let deadline = now + remaining_wait.max(OVERDUE_DELAY);
+        let deadline = now + remaining_wait.max(MIN_EXTRA_ROUND_DELAY);
         for rounds in [&mut self.group_rounds, &mut self.hub_rounds] {
             rounds.overdue_at = Some(
                 rounds
@@ -206,15 +208,15 @@ impl<T: Item> StarNode<T> {
     /// Returns whether this hub is still in its startup phase, waiting for latency to become steady.
     fn is_starting(&self, level: Level) -> bool {
         let count = self.rounds(level).round_count;
-        let (has_rounds_left, is_ready) = if self.is_non_root_hub() {
+        let (has_startup_rounds_left, is_ready) = if self.is_non_root_hub() {
             // A non-root hub stays in the startup phase for up to twice as many rounds. Until it learns the root's
             // schedule, items wait twice: at the sending group's hub and at the receiving group's hub.
             let is_ready = self.uplink.timetable.is_some() && self.rtt.is_steady();
-            (count < 2 * STARTUP_ROUNDS, is_ready)
+            (count < 2 * MAX_STARTUP_ROUNDS, is_ready)
         } else {
-            (count < STARTUP_ROUNDS, self.rtt.is_steady())
+            (count < MAX_STARTUP_ROUNDS, self.rtt.is_steady())
         };
-        self.windows.direct.is_none() && has_rounds_left && !is_ready
+        self.windows.direct.is_none() && has_startup_rounds_left && !is_ready
     }
 }
 

@@ -39,7 +39,7 @@ impl<T: Item> StarNode<T> {
         let was_suspected = self.links[from].is_suspected();
         let had_unanswered_probe = self.links[from].has_unanswered_probe();
         let was_waiting_for_round = self.is_waiting_for_round(from);
-        let sender_wait =
+        let time_waited_at_sender =
             Duration::from_millis(gossip.head.as_ref().map_or(0, |header| header.waited));
         let is_direct = gossip.head.is_none();
         // A *run* is a sequence of consecutive items from one origin's log. `run_ends` holds the origin and the last
@@ -69,7 +69,7 @@ impl<T: Item> StarNode<T> {
             self.schedule_gap_repair(from, has_more, now);
         }
         if !new_items.is_empty() {
-            self.record_sender_wait(sender_wait, now);
+            self.record_sender_wait(time_waited_at_sender, now);
             if was_suspected && !self.links[from].is_suspected() {
                 self.record_reconnect(now);
             }
@@ -148,19 +148,20 @@ impl<T: Item> StarNode<T> {
     }
 
     /// Records which items the sender holds, and which version of this node's logs it has acknowledged. A *version*
-    /// counts the changes to a node's logs. `items` holds the origin and the last item number of each run in the
+    /// counts the changes to a node's logs. `run_ends` holds the origin and the last item number of each run in the
     /// message.
     fn handle_versions(
         &mut self,
         from: usize,
         header: &Header,
-        mut items: Vec<(Origin, u64)>,
+        run_ends: Vec<(Origin, u64)>,
         is_latest_message: bool,
     ) {
         let incarnation = self.origin.incarnation;
-        items.extend(header.have.entries());
+        let mut items_held_by_sender = run_ends;
+        items_held_by_sender.extend(header.have.entries());
         let link = &mut self.links[from];
-        for &(origin, upto) in &items {
+        for &(origin, upto) in &items_held_by_sender {
             link.outgoing.reported_items.raise(origin, upto);
         }
         let acked_version = (header.peer == Some(incarnation)).then_some(header.seen);
@@ -177,7 +178,8 @@ impl<T: Item> StarNode<T> {
             link.incoming.set_incarnation_mismatch(!is_addressed_to_us);
         }
         if let Some(versions) = header.versions.filter(|_| is_addressed_to_us) {
-            link.incoming.record_message(versions, items, &self.logs);
+            link.incoming
+                .record_message(versions, items_held_by_sender, &self.logs);
         }
     }
 

@@ -90,8 +90,8 @@ impl<T: Item> StarNode<T> {
         if self.rounds(level).idle_at_version == Some(self.logs.version()) {
             return None;
         }
-        let mut followers = self.served_peers(level);
-        let is_needed = followers.any(|peer| self.needs_round_message(peer));
+        let mut round_recipients = self.served_peers(level);
+        let is_needed = round_recipients.any(|peer| self.needs_round_message(peer));
         is_needed.then(|| self.earliest_round_at(level))
     }
 
@@ -114,16 +114,16 @@ impl<T: Item> StarNode<T> {
     /// state).
     fn needs_round_message(&self, peer: usize) -> bool {
         let link = &self.links[peer];
-        let is_behind =
+        let has_something_to_send =
             link.last_sent_version < self.logs.version() || link.owed_confirmation.is_some();
-        is_behind && link.state == PeerState::Responsive
+        has_something_to_send && link.state == PeerState::Responsive
     }
 
     /// Sends a round to the peers at the given level.
     pub(crate) fn send_round(&mut self, level: Level, now: Instant) {
         self.record_round(level, now);
-        let followers: Vec<usize> = self.served_peers(level).collect();
-        for peer in followers {
+        let round_recipients: Vec<usize> = self.served_peers(level).collect();
+        for peer in round_recipients {
             if !self.needs_round_message(peer) {
                 continue;
             }
@@ -151,7 +151,7 @@ impl<T: Item> StarNode<T> {
         self.direct_send_at = None;
         let hub = self.hub();
         let is_recipient = |&peer: &usize| peer != hub && !self.links[peer].is_suspected();
-        let receivers: Vec<usize> = self.peers().filter(is_recipient).collect();
+        let recipients: Vec<usize> = self.peers().filter(is_recipient).collect();
         // A run is a sequence of consecutive items from one node's log.
         while let Some(run) = self
             .logs
@@ -159,7 +159,7 @@ impl<T: Item> StarNode<T> {
         {
             self.direct_sent_upto = run.upto;
             self.logs.record_direct_send(self.origin, run.upto);
-            for &peer in &receivers {
+            for &peer in &recipients {
                 let runs = vec![run.clone()];
                 self.outgoing.push((
                     peer,

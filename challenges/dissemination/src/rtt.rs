@@ -39,7 +39,7 @@ pub(crate) struct Rtt {
     /// A ring buffer of samples in milliseconds.
     recent_samples: [f64; RECENT_SAMPLES],
     /// The number of samples ever added to the ring buffer.
-    recent_count: usize,
+    total_sample_count: usize,
 }
 
 /// The shortest and the longest of several round-trip times.
@@ -72,8 +72,8 @@ impl Rtt {
 
     /// Adds a sample to the buffer of recent samples. Does not change the mean.
     pub(crate) fn add_to_recent(&mut self, sample_ms: f64) {
-        self.recent_samples[self.recent_count % RECENT_SAMPLES] = sample_ms;
-        self.recent_count += 1;
+        self.recent_samples[self.total_sample_count % RECENT_SAMPLES] = sample_ms;
+        self.total_sample_count += 1;
     }
 
     /// Returns the smoothed mean, or `None` before the first sample.
@@ -102,18 +102,18 @@ impl Rtt {
     /// Returns the shortest and the longest round-trip time among the last [`MAX_PREDICTION_SAMPLES`] samples. Returns
     /// `None` if there are fewer than [`MIN_PREDICTION_SAMPLES`] samples.
     pub(crate) fn recent(&self) -> Option<RttRange> {
-        let count = self.recent_count.min(MAX_PREDICTION_SAMPLES);
+        let count = self.total_sample_count.min(MAX_PREDICTION_SAMPLES);
         (count >= MIN_PREDICTION_SAMPLES).then(|| self.range_of_last(count))
     }
 
     /// Returns whether the buffer of recent samples is full and all samples are nearly equal.
     pub(crate) fn is_steady(&self) -> bool {
-        self.recent_count >= RECENT_SAMPLES
+        self.total_sample_count >= RECENT_SAMPLES
             && self.range_of_last(RECENT_SAMPLES).spread() <= STEADY_SPREAD
     }
 
     fn range_of_last(&self, count: usize) -> RttRange {
-        let samples = (self.recent_count - count..self.recent_count)
+        let samples = (self.total_sample_count - count..self.total_sample_count)
             .map(|index| self.recent_samples[index % RECENT_SAMPLES]);
         RttRange {
             shortest: from_ms(samples.clone().fold(f64::INFINITY, f64::min)),

@@ -105,8 +105,8 @@ impl<T: Item> StarNode<T> {
                 continue;
             }
             let mut covered_upto = self.expected_upto(peer, outgoing, origin);
-            let lacks_items = covered_upto < upto && remaining_capacity > 0;
-            if let Some(run) = lacks_items
+            let should_include_items = covered_upto < upto && remaining_capacity > 0;
+            if let Some(run) = should_include_items
                 .then(|| self.logs.read_run(origin, covered_upto, remaining_capacity))
                 .flatten()
             {
@@ -148,7 +148,8 @@ impl<T: Item> StarNode<T> {
             None
         };
         let timetable = self.uplink.timetable.filter(|_| peer == hub);
-        let round_at = timetable.map(|timetable| timetable.expected_confirmation_at(now));
+        let confirming_round_at =
+            timetable.map(|timetable| timetable.expected_confirmation_at(now));
         // A large cluster is divided into groups, each with its own hub. The level says whether the peer is in this
         // node's group or is another group's hub.
         let level = self.level_of(peer);
@@ -156,7 +157,7 @@ impl<T: Item> StarNode<T> {
             Level::Hubs if self.hub == self.me => self.failover_hubs(),
             _ => Vec::new(),
         };
-        let next_round = self.announced_round(level);
+        let next_round_at = self.announced_round(level);
         // The lead is a duration. A group's items must reach its hub at least this long before each round.
         let lead = self.exchange_lead().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
@@ -174,7 +175,7 @@ impl<T: Item> StarNode<T> {
             link.expect_confirmation(
                 timestamp,
                 expected_reply == ExpectedReply::Answer,
-                round_at,
+                confirming_round_at,
                 now,
             );
         }
@@ -191,7 +192,7 @@ impl<T: Item> StarNode<T> {
             peer: link.incarnation,
             at: timestamp,
             echo: echo.map(|(timestamp, received_at)| (timestamp, ms_since(received_at))),
-            next: next_round
+            next: next_round_at
                 .map(|round_at| (round_at - now).as_millis() as u64)
                 .filter(|&ms| ms > 0),
             lead: lead.map_or(0, |lead| lead.as_millis() as u64),

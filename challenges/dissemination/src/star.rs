@@ -170,13 +170,13 @@ impl<T: Item> StarNode<T> {
 
     /// Returns the number of the last item from `origin` that `peer` will hold once all messages in flight have
     /// arrived. This counts both the messages from this node and the messages that bypass this node.
-    pub(crate) fn expected_upto(&self, peer: usize, outgoing: &SendState, origin: Origin) -> u64 {
-        let sent_upto = self.logs.upto_at(origin, outgoing.sent_version);
-        let reported_or_in_flight_upto = outgoing
+    pub(crate) fn expected_upto(&self, peer: usize, send_state: &SendState, origin: Origin) -> u64 {
+        let sent_upto = self.logs.upto_at(origin, send_state.sent_version);
+        let reported_or_in_flight_upto = send_state
             .reported_items
             .get(origin)
-            .max(outgoing.in_flight.get(origin));
-        let direct_upto = if !outgoing.direct_may_be_lost && self.is_sent_directly(origin, peer) {
+            .max(send_state.in_flight.get(origin));
+        let direct_upto = if !send_state.direct_may_be_lost && self.is_sent_directly(origin, peer) {
             self.logs.direct_upto(origin)
         } else {
             0
@@ -232,13 +232,13 @@ impl<T: Item> StarNode<T> {
     /// Returns how many items `peer` is missing, as one nonzero count per origin. Items in flight do not count as
     /// missing.
     pub(crate) fn missing_item_counts(&self, peer: usize) -> impl Iterator<Item = u64> {
-        let outgoing = &self.links[peer].outgoing;
+        let send_state = &self.links[peer].outgoing;
         let changed_origins = self
             .logs
-            .changed_since(outgoing.sent_version.max(outgoing.scanned_version));
+            .changed_since(send_state.sent_version.max(send_state.scanned_version));
         let missing_count = move |origin| {
             let upto = self.logs.upto(origin);
-            upto.saturating_sub(self.expected_upto(peer, outgoing, origin))
+            upto.saturating_sub(self.expected_upto(peer, send_state, origin))
         };
         changed_origins
             .map(missing_count)

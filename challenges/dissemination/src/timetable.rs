@@ -67,12 +67,13 @@ impl Timetable {
         // A *lead* is how long before a round's arrival at this node a message must be sent to be part of that round.
         let min_lead = self.rtt.shortest + self.exchange_lead;
         let safe_lead = min_lead + margin;
-        let safe_round = self.round_after(now + safe_lead);
-        let may_make_earlier_round = self.round_after(now + min_lead + MIN_MARGIN) < safe_round;
-        if may_make_earlier_round && self.interval > MAX_SHORT_INTERVAL {
+        let safe_round_arrival = self.first_arrival_at_or_after(now + safe_lead);
+        let may_catch_earlier_round =
+            self.first_arrival_at_or_after(now + min_lead + MIN_MARGIN) < safe_round_arrival;
+        if may_catch_earlier_round && self.interval > MAX_SHORT_INTERVAL {
             return now;
         }
-        (safe_round - safe_lead).min(expiry).max(now)
+        (safe_round_arrival - safe_lead).min(expiry).max(now)
     }
 
     /// Returns when this timetable expires. If no round has arrived by then, the hub must be idle. An idle hub forwards
@@ -94,11 +95,11 @@ impl Timetable {
     /// Returns the expected arrival time of the round that confirms receipt of a message. `sent_at` is when this node
     /// sent the message.
     pub(crate) fn expected_confirmation_at(&self, sent_at: Instant) -> Instant {
-        self.round_after(sent_at + self.rtt.longest + MARGIN)
+        self.first_arrival_at_or_after(sent_at + self.rtt.longest + MARGIN)
     }
 
     /// Returns the arrival time of the first round that reaches this node at or after `earliest`.
-    fn round_after(&self, earliest: Instant) -> Instant {
+    fn first_arrival_at_or_after(&self, earliest: Instant) -> Instant {
         let mut arrival = self.next_arrival;
         while arrival < earliest {
             arrival += self.interval;
@@ -165,9 +166,9 @@ mod tests {
     }
 
     #[test]
-    fn late_message_waits_if_rounds_are_short() {
+    fn late_message_waits_if_the_round_interval_is_short() {
         let now = Instant::now();
-        let short_rounds = Timetable {
+        let frequent_rounds = Timetable {
             next_arrival: now + ms(50),
             interval: ms(50),
             rtt: RttRange {
@@ -177,8 +178,8 @@ mod tests {
             exchange_lead: ms(0),
         };
         // A message sent at 42 ms has the full margin. A later message waits until the timetable expires at 58 ms.
-        assert_eq!(short_rounds.send_at(now + ms(42)), now + ms(42));
-        assert_eq!(short_rounds.send_at(now + ms(43)), now + ms(58));
+        assert_eq!(frequent_rounds.send_at(now + ms(42)), now + ms(42));
+        assert_eq!(frequent_rounds.send_at(now + ms(43)), now + ms(58));
     }
 
     #[test]

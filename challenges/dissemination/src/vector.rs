@@ -45,23 +45,25 @@ impl Vector {
     }
 
     /// Raises the entry for `origin` to the given item number. Never lowers an entry.
-    pub fn raise(&mut self, origin: Origin, upto: u64) {
-        if upto > 0 {
+    pub fn raise(&mut self, origin: Origin, item_number: u64) {
+        if item_number > 0 {
             let entry = self.0.entry(origin).or_default();
-            *entry = upto.max(*entry);
+            *entry = item_number.max(*entry);
         }
     }
 
     /// Merges `other` into this vector. For each origin, the higher of the two item numbers wins.
     pub fn merge(&mut self, other: &Self) {
-        for (&origin, &upto) in &other.0 {
-            self.raise(origin, upto);
+        for (&origin, &item_number) in &other.0 {
+            self.raise(origin, item_number);
         }
     }
 
     /// Returns all entries, sorted by origin.
     pub fn entries(&self) -> impl Iterator<Item = (Origin, u64)> {
-        self.0.iter().map(|(&origin, &upto)| (origin, upto))
+        self.0
+            .iter()
+            .map(|(&origin, &item_number)| (origin, item_number))
     }
 
     /// Returns whether there are no entries.
@@ -71,15 +73,17 @@ impl Vector {
 
     /// Removes the entries for which `keep` returns false.
     pub(crate) fn retain(&mut self, mut keep: impl FnMut(Origin, u64) -> bool) {
-        self.0.retain(|&origin, upto| keep(origin, *upto));
+        self.0
+            .retain(|&origin, item_number| keep(origin, *item_number));
     }
 }
 
 impl Serialize for Vector {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let entries = self.0.iter();
-        serializer
-            .collect_seq(entries.map(|(origin, upto)| (origin.node, origin.incarnation, upto)))
+        serializer.collect_seq(
+            entries.map(|(origin, item_number)| (origin.node, origin.incarnation, item_number)),
+        )
     }
 }
 
@@ -87,8 +91,8 @@ impl<'de> Deserialize<'de> for Vector {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let entries = Vec::<(usize, u32, u64)>::deserialize(deserializer)?;
         let mut vector = Self::default();
-        for (node, incarnation, upto) in entries {
-            vector.raise(Origin { node, incarnation }, upto);
+        for (node, incarnation, item_number) in entries {
+            vector.raise(Origin { node, incarnation }, item_number);
         }
         Ok(vector)
     }

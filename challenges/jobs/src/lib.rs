@@ -18,7 +18,7 @@ use glomers::prelude::*;
 use self::hardened::balancer::Balancer;
 use self::hardened::message::{Answer, Capacity, JobId, Outcome, Report, Run, StatusQuery};
 use self::hardened::{delivery, polling};
-use self::steps::Kind;
+use self::steps::Kind as PolicyKind;
 
 pub use hardened::message;
 pub use steps as policy;
@@ -84,10 +84,10 @@ pub struct Jobs {
 }
 
 impl Jobs {
-    /// Creates a node that uses `policy` to choose workers.
-    pub fn new(cx: &Context, policy: Kind) -> Self {
+    /// Creates a node that chooses workers with the given kind of policy.
+    pub fn new(cx: &Context, policy_kind: PolicyKind) -> Self {
         Self {
-            balancer: Rc::new(Balancer::new(cx, policy.policy())),
+            balancer: Rc::new(Balancer::new(cx, policy_kind.policy())),
         }
     }
 }
@@ -98,9 +98,9 @@ impl Node for Jobs {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let balancer = &self.balancer;
-        let sender = || {
-            let sender = cx.nodes().iter().position(|node| **node == *cx.sender());
-            sender.ok_or_else(|| Error::malformed_request("only nodes may send this request"))
+        let sender_index = || {
+            let index = cx.nodes().iter().position(|node| **node == *cx.sender());
+            index.ok_or_else(|| Error::malformed_request("only nodes may send this request"))
         };
         let (from, outcome) = match request {
             Request::Capacity(capacity) => {
@@ -121,19 +121,19 @@ impl Node for Jobs {
                 return Ok(Some(Reply::ExecutedOk { jobs }));
             }
             Request::Report(report) => {
-                balancer.record_report(sender()?, &report, None);
+                balancer.record_report(sender_index()?, &report, None);
                 return Ok(None);
             }
             Request::Run(run) => {
-                let from = sender()?;
+                let from = sender_index()?;
                 (from, balancer.handle_run_request(from, run).await)
             }
             Request::Ask(query) => {
-                let from = sender()?;
+                let from = sender_index()?;
                 (from, balancer.handle_status_query(from, &query))
             }
             Request::Probe(report) => {
-                let from = sender()?;
+                let from = sender_index()?;
                 balancer.record_report(from, &report, None);
                 (from, Outcome::Alive)
             }

@@ -82,11 +82,10 @@ fn main() -> io::Result<()> {
             for (name, strategy) in STRATEGIES {
                 let mut metrics = Metrics::default();
                 for seed in 0..SEEDS {
-                    let (simulation, claim) = cluster(seed.into(), strategy, node_count);
+                    let (simulation, latest_claim) = cluster(seed.into(), strategy, node_count);
                     let simulation = match fault {
-                        Some(fault) => {
-                            simulation.nemesis(LeaderNemesis::new(fault, &claim).every(secs(3)))
-                        }
+                        Some(fault) => simulation
+                            .nemesis(LeaderNemesis::new(fault, &latest_claim).every(secs(3))),
                         None => simulation,
                     };
                     let load = load(node_count)

@@ -46,7 +46,7 @@ fn main() -> ExitCode {
         let position = cx.nodes().iter().position(|node| **node == *cx.id());
         let rate = position.and_then(|position| arguments.clock_rates.get(position));
         let clock = Clock::at_rate(rate.copied().unwrap_or(1.0));
-        let disk = || FileDisk::for_node(cx, arguments.data_dir);
-        arguments.strategy.node(cx, disk, timing, clock)
+        let open_disk = || FileDisk::for_node(cx, arguments.data_dir);
+        arguments.strategy.node(cx, open_disk, timing, clock)
     })
 }

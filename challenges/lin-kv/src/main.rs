@@ -30,7 +30,7 @@ fn main() -> ExitCode {
     let request_timeout = Duration::from_millis(arguments.request_timeout);
     let options = Options::with_request_timeout(request_timeout);
     glomers::run(move |cx| {
-        let disk = || FileDisk::for_node(cx, arguments.data_dir);
-        arguments.strategy.node(cx, disk, options)
+        let open_disk = || FileDisk::for_node(cx, arguments.data_dir);
+        arguments.strategy.node(cx, open_disk, options)
     })
 }

@@ -151,11 +151,11 @@ fn measure(count: u64, data_dir: &Path) -> io::Result<f64> {
     let resident_mib = node.memory_mib("VmRSS")?;
     // Retry a sample of the orders. The node must restore the idle orders from its archive, and must not sell their
     // products a second time.
-    let step = (count / ACTIVE_ORDERS) as usize;
-    node.place_orders((0..count).step_by(step))?;
-    let products =
+    let sample_stride = (count / ACTIVE_ORDERS) as usize;
+    node.place_orders((0..count).step_by(sample_stride))?;
+    let requests =
         (0..10).map(|product| json!({"type": "statistics", "product": format!("p{product}")}));
-    let statistics = node.call_all(products)?;
+    let statistics = node.call_all(requests)?;
     let sold: u64 = statistics
         .iter()
         .filter_map(|reply| reply["sold"].as_u64())
@@ -180,13 +180,13 @@ fn main() -> io::Result<()> {
         "| orders made | MiB of memory | most | MiB on disk |\n|---|---|---|---|"
     )?;
     let temp_dir = std::env::temp_dir().join(format!("orders-idle-{}", std::process::id()));
-    let measure_total = |count: u64| {
+    let measure_in_own_dir = |count: u64| {
         let data_dir: PathBuf = temp_dir.join(count.to_string());
         fs::create_dir_all(&data_dir)?;
         measure(count, &data_dir)
     };
-    let outcome = measure_total(ACTIVE_ORDERS)
-        .and_then(|baseline_mib| Ok((baseline_mib, measure_total(order_count)?)));
+    let outcome = measure_in_own_dir(ACTIVE_ORDERS)
+        .and_then(|baseline_mib| Ok((baseline_mib, measure_in_own_dir(order_count)?)));
     fs::remove_dir_all(&temp_dir)?;
     let (baseline_mib, final_mib) = outcome?;
     writeln!(

@@ -309,8 +309,8 @@ impl Node for Orders {
                     Ok(Some(Reply::JoinedOk {}))
                 }
                 Request::Order { order, lines } if matches!(self.0, Shop::IndependentParts(..)) => {
-                    let form = node.split_order(order, lines)?;
-                    let accepted = node.sell_parts(cx, &form).await?;
+                    let split_order = node.split_order(order, lines)?;
+                    let accepted = node.sell_parts(cx, &split_order).await?;
                     Ok(Some(Reply::order(accepted)))
                 }
                 request => handle_common_request(node, request, cx).await,
@@ -323,9 +323,11 @@ impl Node for Orders {
             Shop::OneNode(node) => run_background_tasks(node, cx).await,
             Shop::PrimaryBackup(node) => run_background_tasks(node, cx).await,
             Shop::Consensus(node, registration) | Shop::IndependentParts(node, registration) => {
-                let (registration_node, registration) = (node.clone(), *registration);
+                let (node_for_registration, registration) = (node.clone(), *registration);
                 cx.spawn_with(async move |cx| {
-                    registration_node.run_registration(&cx, registration).await
+                    node_for_registration
+                        .run_registration(&cx, registration)
+                        .await
                 });
                 run_background_tasks(node, cx).await;
             }
@@ -349,9 +351,10 @@ async fn handle_common_request<R: Replicas>(
 }
 
 async fn run_background_tasks<R: Replicas>(node: &ShopNode<R>, cx: &Context) {
-    let (batch_node, recovery_node, statistics_node) = (node.clone(), node.clone(), node.clone());
-    cx.spawn_with(async move |cx| batch_node.send_batches(&cx).await);
-    cx.spawn_with(async move |cx| recovery_node.run_recovery(&cx).await);
-    cx.spawn_with(async move |cx| statistics_node.run_statistics(&cx).await);
+    let (node_for_batches, node_for_recovery, node_for_statistics) =
+        (node.clone(), node.clone(), node.clone());
+    cx.spawn_with(async move |cx| node_for_batches.send_batches(&cx).await);
+    cx.spawn_with(async move |cx| node_for_recovery.run_recovery(&cx).await);
+    cx.spawn_with(async move |cx| node_for_statistics.run_statistics(&cx).await);
     node.replicas().run(cx).await;
 }

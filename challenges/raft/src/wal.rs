@@ -133,7 +133,7 @@ impl Scanned {
         self.disk
             .truncate(self.intact_bytes)
             .map_err(|e| Error::crash(format!("{name}: {e}")))?;
-        let warning = (self.torn_bytes > 0).then(|| {
+        let remark = (self.torn_bytes > 0).then(|| {
             format!(
                 "{name}: cut off {} bytes that were being written when the server crashed",
                 self.torn_bytes
@@ -150,7 +150,7 @@ impl Scanned {
             bytes_after_rewrite: 0,
             min_compaction_bytes,
         };
-        Ok((wal, warning))
+        Ok((wal, remark))
     }
 }
 
@@ -209,7 +209,7 @@ impl Wal {
         let mut settings = None;
         let mut admission_states = AdmissionStates::new();
         let mut rest = &bytes[..];
-        while let Some((contents, next_bytes)) = next_frame(rest) {
+        while let Some((contents, later_bytes)) = next_frame(rest) {
             let frame: Frame<R> = serde_json::from_slice(contents).map_err(|e| {
                 let offset = bytes.len() - rest.len();
                 let problem =
@@ -222,7 +222,7 @@ impl Wal {
             settings = frame.settings.or(settings);
             admission_states.extend(frame.admission_states);
             frame.records.into_iter().for_each(&mut replay);
-            rest = next_bytes;
+            rest = later_bytes;
         }
         let intact_bytes = (bytes.len() - rest.len()) as u64;
         let damage = match rest {
@@ -235,14 +235,14 @@ impl Wal {
             _ if intact_bytes < synced_bytes => {
                 format!("is damaged at byte {intact_bytes}, in a frame that was synced")
             }
-            torn_bytes => {
+            torn_tail => {
                 return Ok(Scanned {
                     disk,
                     boot,
                     settings,
                     admission_states,
                     intact_bytes,
-                    torn_bytes: torn_bytes.len(),
+                    torn_bytes: torn_tail.len(),
                 });
             }
         };

@@ -73,7 +73,7 @@ pub struct Database {
     /// The transactions of the next batch. `clients` holds a reply channel for each transaction.
     batch: RefCell<Vec<Transaction>>,
     clients: RefCell<Vec<oneshot::Sender<Result<Reply>>>>,
-    has_work: Notify,
+    new_work: Notify,
 }
 
 impl Node for Database {
@@ -84,7 +84,7 @@ impl Node for Database {
         let (client, reply) = oneshot::channel();
         self.batch.borrow_mut().push(txn);
         self.clients.borrow_mut().push(client);
-        self.has_work.notify_one();
+        self.new_work.notify_one();
         reply.await.expect("every batch answers its clients")
     }
 
@@ -92,7 +92,7 @@ impl Node for Database {
         let mut cache = Cache::new();
         loop {
             while self.batch.borrow().is_empty() {
-                self.has_work.notified().await;
+                self.new_work.notified().await;
             }
             let (mut batch, clients) = (self.batch.take(), self.clients.take());
             let start = Instant::now();
@@ -101,8 +101,8 @@ impl Node for Database {
                 let _ = client.send(outcome.clone().map(|()| Reply::TxnOk { txn }));
             }
             // Pause so that other nodes can commit. Otherwise this node's warm cache always wins.
-            let turns = cx.peers().len() as f64 * cx.rng().random_range(0.0..2.0);
-            let pause = start.elapsed().mul_f64(turns);
+            let factor = cx.peers().len() as f64 * cx.rng().random_range(0.0..2.0);
+            let pause = start.elapsed().mul_f64(factor);
             cx.sleep(pause.min(MAX_PAUSE)).await;
         }
     }

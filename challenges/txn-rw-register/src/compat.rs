@@ -10,7 +10,7 @@ use glomers::{AnyNode, Context};
 use crate::Variant;
 
 /// A replication strategy: either a step of the lesson or the hardened solution. [`Variant`] offers the same choices,
-/// plus the simple one-file solution. [`Variant`] has these and the one-file solution.
+/// plus the simple one-file solution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Do not replicate. Wrong with several nodes: no node sees the others' writes.

@@ -27,6 +27,6 @@ fn main() -> ExitCode {
             let interval = Duration::from_millis(round_ms);
             run(move |cx| Registers::new(cx, interval))
         }
-        step => run(move |cx| step.node(cx)),
+        variant => run(move |cx| variant.node(cx)),
     }
 }

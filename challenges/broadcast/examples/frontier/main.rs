@@ -53,7 +53,7 @@ fn main() -> io::Result<()> {
             partitioned.describe_cost_or_loss()
         )
     };
-    let steps = [
+    let lesson_steps = [
         ("flood", Variant::Flood),
         ("retry", Variant::Retry),
         ("gossip", Variant::Gossip),
@@ -62,7 +62,7 @@ fn main() -> io::Result<()> {
         ("batches", Variant::Batches),
         ("timed", Variant::Timed),
     ];
-    for (name, strategy) in steps {
+    for (name, strategy) in lesson_steps {
         let (fault_free, partitioned) =
             measure_with_and_without_partitions(move |cx: &Context| strategy.node(cx));
         add_row(name, Kind::Step, fault_free, partitioned)?;
@@ -70,12 +70,12 @@ fn main() -> io::Result<()> {
     let (fault_free, partitioned) =
         measure_with_and_without_partitions(|cx: &Context| Variant::Simple.node(cx));
     add_row("simple", Kind::Solution, fault_free, partitioned)?;
-    let profiles = [
+    let batching_presets = [
         ("frugal", Windows::frugal()),
         ("balanced", Windows::balanced()),
         ("swift", Windows::swift()),
     ];
-    for (name, windows) in profiles {
+    for (name, windows) in batching_presets {
         let (fault_free, partitioned) =
             measure_with_and_without_partitions(move |cx: &Context| Broadcast::new(cx, windows));
         add_row(name, Kind::Solution, fault_free, partitioned)?;
@@ -85,12 +85,12 @@ fn main() -> io::Result<()> {
 
     writeln!(out, "\n| nodes | latency | msgs/op | median ms | max ms |")?;
     writeln!(out, "|---|---|---|---|---|")?;
-    let constant_latency = |mean_ms| Latency::constant(ms(mean_ms));
+    let constant_latency = |latency_ms| Latency::constant(ms(latency_ms));
     let exponential = Latency::exponential(ms(100));
-    let networks = [0, 10, 100, 1000].map(constant_latency).into_iter();
-    let networks = networks.chain([exponential]).map(|latency| (25, latency));
-    let sizes = [3, 5, 100].map(|node_count| (node_count, constant_latency(100)));
-    for (node_count, latency) in networks.chain(sizes) {
+    let latencies = [0, 10, 100, 1000].map(constant_latency).into_iter();
+    let varied_latencies = latencies.chain([exponential]).map(|latency| (25, latency));
+    let varied_sizes = [3, 5, 100].map(|node_count| (node_count, constant_latency(100)));
+    for (node_count, latency) in varied_latencies.chain(varied_sizes) {
         let balanced = |cx: &Context| Broadcast::new(cx, Windows::balanced());
         let metrics = measure(balanced, node_count, latency, false);
         writeln!(

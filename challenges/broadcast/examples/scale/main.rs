@@ -115,7 +115,7 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
             let run = run_with_faults(node_count, faults);
             assert!(run.failure().is_none(), "{:?}", run.failure());
             let dead_nodes = match faults {
-                FaultScenario::DeadHubs => first_hubs(node_count).to_vec(),
+                FaultScenario::DeadHubs => first_two_hubs(node_count).to_vec(),
                 FaultScenario::None | FaultScenario::Partition => Vec::new(),
             };
             let traffic = Traffic::measure(&run);
@@ -151,7 +151,7 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
 }
 
 /// Returns the indices of the root and of the second group's hub. If there is only one group, returns nodes 0 and 1.
-fn first_hubs(node_count: usize) -> [usize; 2] {
+fn first_two_hubs(node_count: usize) -> [usize; 2] {
     [
         0,
         if node_count <= 64 {
@@ -192,7 +192,7 @@ fn run_with_faults(node_count: usize, faults: FaultScenario) -> Run {
             drop(partition);
         }),
         FaultScenario::DeadHubs => {
-            first_hubs(node_count)
+            first_two_hubs(node_count)
                 .into_iter()
                 .fold(simulation, |simulation, hub| {
                     simulation.nemesis(Kill::of(Target::Node(hub)).between(FAULT_AT, HEAL_AT))

@@ -76,7 +76,7 @@ impl Node for Broadcast {
             }),
             Request::Gossip(gossip) => {
                 let mut values = self.values.borrow_mut();
-                for (_, value) in self.dissemination.handle(cx.sender(), gossip) {
+                for (_origin, value) in self.dissemination.handle(cx.sender(), gossip) {
                     values.insert(value);
                 }
                 None

@@ -17,10 +17,12 @@ pub struct Tree;
 impl Step for Tree {
     fn neighbours(&self, _suggested_neighbors: &[NodeId], cx: &Context) -> Vec<NodeId> {
         let nodes = cx.nodes();
-        let me = nodes.iter().position(|node| **node == *cx.id());
-        let me = me.expect("a node is in the list of nodes");
-        let parent = me.checked_sub(1).map(|index| index / BRANCHING_FACTOR);
-        let children = me * BRANCHING_FACTOR + 1..=(me + 1) * BRANCHING_FACTOR;
+        let own_index = nodes.iter().position(|node| **node == *cx.id());
+        let own_index = own_index.expect("a node is in the list of nodes");
+        let parent = own_index
+            .checked_sub(1)
+            .map(|index| index / BRANCHING_FACTOR);
+        let children = own_index * BRANCHING_FACTOR + 1..=(own_index + 1) * BRANCHING_FACTOR;
         parent
             .into_iter()
             .chain(children)

@@ -39,7 +39,7 @@ fn delivery_takes_one_round_plus_two_hops_at_any_latency() {
 }
 
 #[test]
-fn one_second_latency_costs_less_than_two_messages_per_operation() {
+fn messages_per_operation_stay_below_two_with_one_second_latency() {
     for_seeds(2, |seed| {
         let run = cluster(seed, 25, Windows::balanced())
             .latency(Latency::constant(secs(1)))
@@ -67,7 +67,7 @@ fn random_latency_adds_few_messages() {
 }
 
 #[test]
-fn any_cluster_size_costs_two_messages_per_link_per_round() {
+fn each_link_carries_two_messages_per_round_at_any_cluster_size() {
     for node_count in [2, 3, 5, 100] {
         for_seeds(2, |seed| {
             let run = cluster(seed, node_count, Windows::balanced()).run(load());

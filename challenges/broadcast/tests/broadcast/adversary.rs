@@ -14,16 +14,16 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
 
-fn run_step(config: &Configuration, step: Variant) -> Run {
+fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
         .run(config.load())
 }
 
-fn assert_step_survives(step: Variant) {
+fn assert_strategy_survives(strategy: Variant) {
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
-        run_step(config, step)
+        run_strategy(config, strategy)
     });
 }
 
@@ -35,35 +35,35 @@ fn rounds_strategy_survives_the_adversary() {
 
 #[test]
 fn simple_strategy_survives_the_adversary() {
-    assert_step_survives(Variant::Simple);
+    assert_strategy_survives(Variant::Simple);
 }
 
 #[test]
 fn timed_strategy_survives_the_adversary() {
-    assert_step_survives(Variant::Timed);
+    assert_strategy_survives(Variant::Timed);
 }
 
 #[test]
 fn batches_strategy_survives_the_adversary() {
-    assert_step_survives(Variant::Batches);
+    assert_strategy_survives(Variant::Batches);
 }
 
 #[test]
 fn tree_strategy_survives_the_adversary() {
-    assert_step_survives(Variant::Tree);
+    assert_strategy_survives(Variant::Tree);
 }
 
 #[test]
 fn star_strategy_survives_the_adversary() {
-    assert_step_survives(Variant::Star);
+    assert_strategy_survives(Variant::Star);
 }
 
 #[test]
 fn gossip_strategy_survives_the_adversary() {
-    assert_step_survives(Variant::Gossip);
+    assert_strategy_survives(Variant::Gossip);
 }
 
 #[test]
 fn retry_strategy_survives_the_adversary() {
-    assert_step_survives(Variant::Retry);
+    assert_strategy_survives(Variant::Retry);
 }

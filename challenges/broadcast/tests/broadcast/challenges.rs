@@ -112,7 +112,7 @@ fn every_value_is_delivered_after_a_partition_heals() {
 /// Challenge 3d with the `balanced` profile, and challenge 3e with the `frugal` profile. There is no warm-up period:
 /// values that are broadcast right after startup must meet the targets too.
 #[test]
-fn profiles_meet_their_targets_including_startup() {
+fn profiles_meet_their_targets_without_a_warm_up() {
     for targets in [BALANCED, FRUGAL] {
         for_each_seed(|seed| {
             let run = cluster(seed, 25, targets.windows)
@@ -184,7 +184,7 @@ fn swift_profile_delivers_in_one_hop_after_a_slow_start() {
 
 /// Under every kind of partition, all values are delivered and the message count stays low.
 #[test]
-fn partitions_cost_less_than_two_messages_per_operation() {
+fn cost_stays_within_two_messages_per_operation_during_partitions() {
     for windows in [Windows::frugal(), Windows::balanced()] {
         for_each_seed(|seed| {
             let run = cluster(seed, 25, windows)

@@ -38,7 +38,7 @@ impl DeliveryTimes {
     ///
     /// Panics in the same cases as [`DeliveryTimes::from_run`].
     pub fn excluding_nodes(run: &Run, node_count: usize, dead_nodes: &[usize]) -> Self {
-        let is_down = |node: &EndpointId| dead_nodes.contains(&node.index());
+        let is_dead = |node: &EndpointId| dead_nodes.contains(&node.index());
         let mut replay = Replay::default();
         for event in run.journal().events() {
             replay.record(event);
@@ -52,7 +52,7 @@ impl DeliveryTimes {
         let delivery_time = |(value, &(node, acked_at)): (&i64, &(EndpointId, Duration))| {
             let arrivals = replay.arrivals.get(value).into_iter().flatten();
             let arrivals =
-                arrivals.filter(|(receiver, _)| **receiver != node && !is_down(receiver));
+                arrivals.filter(|(receiver, _)| **receiver != node && !is_dead(receiver));
             assert_eq!(
                 arrivals.clone().count() + 1 + dead_nodes.len(),
                 node_count,
@@ -65,7 +65,7 @@ impl DeliveryTimes {
             )
         };
         let live_values = replay.acknowledgements.iter();
-        let live_values = live_values.filter(|(_, (node, _))| !is_down(node));
+        let live_values = live_values.filter(|(_, (node, _))| !is_dead(node));
         let mut times: Vec<_> = live_values.map(delivery_time).collect();
         times.sort_unstable_by_key(|(_, time)| *time);
         Self { times }
@@ -86,7 +86,8 @@ impl DeliveryTimes {
     /// every node has all values that were acknowledged by `end`.
     pub fn catch_up_time(&self, end: Duration) -> Duration {
         let earlier_values = self.times.iter().filter(|(acked_at, _)| *acked_at <= end);
-        let delays = earlier_values.map(|(acked_at, time)| (*acked_at + *time).saturating_sub(end));
+        let delays = earlier_values
+            .map(|(acked_at, delivery_time)| (*acked_at + *delivery_time).saturating_sub(end));
         delays
             .max()
             .expect("a value was acknowledged before the fault ended")
@@ -107,7 +108,7 @@ impl DeliveryTimes {
 }
 
 /// Segments of one origin's log. Each pair holds the `after` and `items` fields of a `LogSegment`.
-type Batches = BTreeSet<(u64, Vec<i64>)>;
+type Segments = BTreeSet<(u64, Vec<i64>)>;
 
 /// The progress of each value, according to the messages replayed so far.
 #[derive(Default)]
@@ -122,7 +123,7 @@ struct Replay {
     /// origin's log, without gaps. An origin is written as its node index and a number that changes on every restart.
     prefix_len: BTreeMap<(EndpointId, (usize, u32)), u64>,
     /// The segments that arrived before an earlier part of their log. The keys are the same as in `prefix_len`.
-    out_of_order: BTreeMap<(EndpointId, (usize, u32)), Batches>,
+    out_of_order: BTreeMap<(EndpointId, (usize, u32)), Segments>,
 }
 
 /// The fields of a message body that matter here.

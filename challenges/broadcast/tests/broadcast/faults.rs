@@ -55,15 +55,15 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
 /// neighbors in the ring, and some links work in only one direction.
 #[test]
 fn small_cluster_converges_after_a_ring_partition_heals() {
-    for count in [3, 5] {
+    for node_count in [3, 5] {
         for_each_seed(|seed| {
             let ring = Partition::of([PartitionKind::MajoritiesRing]);
-            let run = cluster(seed, count, Windows::balanced())
+            let run = cluster(seed, node_count, Windows::balanced())
                 .nemesis(ring.between(secs(4), secs(12)))
                 .run(load());
             run.assert_valid();
             assert!(run.net().dropped > 0, "the ring never cut anything");
-            assert_converged_after(&run, count, secs(12), secs(2));
+            assert_converged_after(&run, node_count, secs(12), secs(2));
         });
     }
 }

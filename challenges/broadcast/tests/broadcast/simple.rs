@@ -14,9 +14,9 @@ fn node(cx: &Context) -> AnyNode {
     Variant::Simple.node(cx)
 }
 
-fn cluster(seed: Seed, count: usize) -> Simulation {
+fn cluster(seed: Seed, node_count: usize) -> Simulation {
     Simulation::new(seed)
-        .nodes(count, node)
+        .nodes(node_count, node)
         .latency(Latency::constant(ms(100)))
 }
 
@@ -44,7 +44,8 @@ fn cluster_converges_within_three_seconds_after_a_partition() {
             .run(load().rate(20.0).time_limit(secs(12)));
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        assert_converged_after(&run, 5, secs(7), secs(3));
+        let (node_count, healed_at, max_delay) = (5, secs(7), secs(3));
+        assert_converged_after(&run, node_count, healed_at, max_delay);
     });
 }
 

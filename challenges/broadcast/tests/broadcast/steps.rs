@@ -14,9 +14,9 @@ use glomers::Context;
 
 use crate::common::{acknowledged_values, load, reads};
 
-fn cluster(seed: Seed, count: usize, strategy: Variant) -> Simulation {
+fn cluster(seed: Seed, node_count: usize, strategy: Variant) -> Simulation {
     Simulation::new(seed)
-        .nodes(count, move |cx: &Context| strategy.node(cx))
+        .nodes(node_count, move |cx: &Context| strategy.node(cx))
         .latency(Latency::constant(ms(100)))
 }
 
@@ -86,7 +86,7 @@ fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
 }
 
 #[test]
-fn star_and_later_steps_save_messages_and_deliver_within_600_ms() {
+fn optimized_steps_use_few_messages_and_deliver_within_600_ms() {
     let steps = [
         (Variant::Star, 25.0),
         (Variant::Batches, 3.6),
@@ -123,7 +123,7 @@ fn longest_staleness(strategy: Variant) -> Duration {
 }
 
 #[test]
-fn paused_hub_stalls_timed_strategy_but_not_rounds_strategy() {
+fn pausing_the_hub_stalls_the_timed_variant_but_not_the_rounds_variant() {
     let (timed, rounds) = (
         longest_staleness(Variant::Timed),
         longest_staleness(Variant::Rounds),

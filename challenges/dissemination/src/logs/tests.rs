@@ -39,31 +39,31 @@ fn logs_with<T: Item>(items: impl IntoIterator<Item = T>) -> Logs<T> {
 
 #[test]
 fn item_is_dropped_once_all_keys_are_superseded() {
-    let mut store = logs_with([KeyedItem(vec![1, 2]), KeyedItem(vec![1])]);
+    let mut logs = logs_with([KeyedItem(vec![1, 2]), KeyedItem(vec![1])]);
     assert_eq!(
-        store.item_count(),
+        logs.item_count(),
         2,
         "key 2 still belongs to the first item"
     );
-    store.push(ORIGIN, KeyedItem(vec![2, 3]));
-    assert_eq!(store.item_count(), 2, "the first item has lost both keys");
-    store.push(ORIGIN, KeyedItem(vec![]));
-    store.push(ORIGIN, KeyedItem(vec![]));
-    assert_eq!(store.item_count(), 4, "items without keys are kept");
+    logs.push(ORIGIN, KeyedItem(vec![2, 3]));
+    assert_eq!(logs.item_count(), 2, "the first item has lost both keys");
+    logs.push(ORIGIN, KeyedItem(vec![]));
+    logs.push(ORIGIN, KeyedItem(vec![]));
+    assert_eq!(logs.item_count(), 4, "items without keys are kept");
 }
 
 #[test]
 fn item_with_duplicate_key_is_dropped_when_superseded() {
-    let mut store = logs_with([KeyedItem(vec![1, 1])]);
-    assert_eq!(store.item_count(), 1);
-    store.push(ORIGIN, KeyedItem(vec![1]));
-    assert_eq!(store.item_count(), 1);
+    let mut logs = logs_with([KeyedItem(vec![1, 1])]);
+    assert_eq!(logs.item_count(), 1);
+    logs.push(ORIGIN, KeyedItem(vec![1]));
+    assert_eq!(logs.item_count(), 1);
 }
 
 /// `Item::keys` must be called only once per item. Calling it again for each superseded key would take quadratic time.
 #[test]
 fn item_keys_are_computed_once() {
-    thread_local!(static KEYS_CALLS: Cell<usize> = const { Cell::new(0) });
+    thread_local!(static CALL_COUNT: Cell<usize> = const { Cell::new(0) });
 
     #[derive(Clone, Serialize, Deserialize)]
     struct ManyKeys;
@@ -72,40 +72,40 @@ fn item_keys_are_computed_once() {
         type Key = u32;
 
         fn keys(&self) -> Vec<u32> {
-            KEYS_CALLS.set(KEYS_CALLS.get() + 1);
+            CALL_COUNT.set(CALL_COUNT.get() + 1);
             (0..1000).collect()
         }
     }
 
     assert_eq!(logs_with([ManyKeys, ManyKeys]).item_count(), 1);
-    assert_eq!(KEYS_CALLS.get(), 2);
+    assert_eq!(CALL_COUNT.get(), 2);
 }
 
 /// The version of the logs is the number of pushes so far.
 #[test]
 fn version_identifies_an_earlier_state() {
     const OTHER_ORIGIN: Origin = Origin { node: 2, ..ORIGIN };
-    let mut store = logs_with([5_i64, 6]);
-    store.push(OTHER_ORIGIN, 7);
-    store.push(ORIGIN, 8);
-    assert_eq!(store.version(), 4);
+    let mut logs = logs_with([5_i64, 6]);
+    logs.push(OTHER_ORIGIN, 7);
+    logs.push(ORIGIN, 8);
+    assert_eq!(logs.version(), 4);
     // The highest item number in the log of `ORIGIN`, at versions 0 to 4.
     let upto_by_version = [0, 1, 2, 2, 3];
     for (version, upto) in upto_by_version.into_iter().enumerate() {
-        assert_eq!(store.upto_at(ORIGIN, version as u64), upto);
+        assert_eq!(logs.upto_at(ORIGIN, version as u64), upto);
     }
     assert_eq!(
-        Vec::from_iter(store.changed_since(0)),
+        Vec::from_iter(logs.changed_since(0)),
         [OTHER_ORIGIN, ORIGIN]
     );
-    assert_eq!(Vec::from_iter(store.changed_since(3)), [ORIGIN]);
-    assert_eq!(store.changed_since(4).count(), 0);
+    assert_eq!(Vec::from_iter(logs.changed_since(3)), [ORIGIN]);
+    assert_eq!(logs.changed_since(4).count(), 0);
 }
 
 /// The JSON form of a run has a `numbers` field only if the run skips an item number. The field has the form
 /// `[[item numbers], upto]`.
 #[test]
-fn run_round_trips_and_omits_consecutive_numbers() {
+fn json_of_a_run_lists_item_numbers_only_if_there_are_gaps() {
     let contiguous = logs_with([5_i64, 6, 7]).read_run(ORIGIN, 0, 2).unwrap();
     let json = serde_json::to_string(&contiguous).unwrap();
     assert_eq!(json, r#"{"origin":[1,9],"after":0,"items":[5,6]}"#);
@@ -137,13 +137,13 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(7319), failure_persistence: None, ..ProptestConfig::with_cases(128) })]
 
     /// Even if runs are lost, duplicated or reordered, the receiver gets a prefix of the log, and gets each item only
-    /// once. Each element of `reads` describes one delivered run as (`after`, maximum number of items).
+    /// once. Each element of `deliveries` describes one delivered run as (`after`, maximum number of items).
     #[test]
-    fn reordered_runs_yield_a_log_prefix(reads in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
+    fn reordered_runs_yield_a_log_prefix(deliveries in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
         let sender_logs = logs_with(0..30_i64);
         let mut receiver_logs = Logs::new(3);
         let mut new_items = Vec::new();
-        for (after, limit) in reads {
+        for (after, limit) in deliveries {
             if let Some(run) = sender_logs.read_run(ORIGIN, after, limit) {
                 receiver_logs.merge_run(run, &mut new_items);
             }

@@ -109,7 +109,7 @@ impl<T: Item> Cluster<T> {
                 .in_flight
                 .keys()
                 .next()
-                .map(|(arrival_time, _)| *arrival_time);
+                .map(|(arrives_at, _)| *arrives_at);
             let timer = self.nodes.iter().filter_map(StarNode::next_deadline).min();
             let next = arrival.into_iter().chain(timer).min();
             let Some(next) = next.filter(|next| *next <= end) else {
@@ -135,7 +135,7 @@ impl<T: Item> Cluster<T> {
 
     fn has_converged(&self) -> bool {
         let first = self.nodes[0].logs.vector();
-        self.nodes.iter().all(|state| state.logs.vector() == first)
+        self.nodes.iter().all(|node| node.logs.vector() == first)
     }
 }
 
@@ -284,8 +284,8 @@ fn superseded_items_are_dropped_on_every_node() {
     }
     cluster.run_until(secs(20));
     assert!(cluster.has_converged());
-    for state in &cluster.nodes {
-        assert_eq!(state.logs.item_count(), 1);
+    for node in &cluster.nodes {
+        assert_eq!(node.logs.item_count(), 1);
     }
     assert_eq!(
         cluster.received[2].last().map(|(_, value)| value),
@@ -403,7 +403,7 @@ fn message_lists_only_changed_logs() {
 /// With `Windows::swift`, a node collects its items for 8 ms and then sends them directly to all other nodes. A burst
 /// of 5,000 items needs several messages, which must all arrive after one hop.
 #[test]
-fn direct_send_delivers_a_multi_message_burst() {
+fn large_burst_is_delivered_directly_in_one_hop() {
     let mut cluster = Cluster::new(4, Windows::swift(), 0);
     cluster.run_until(secs(5));
     for item in 0..5000_i64 {
@@ -447,7 +447,7 @@ fn echo_for_an_earlier_incarnation_is_ignored() {
     cluster.is_lost = Box::new(|_, _, _, _| true);
     cluster.publish(1, 5);
     cluster.run_until(Duration::from_millis(500));
-    let (state, now) = (&mut cluster.nodes[1], cluster.now);
+    let (node, now) = (&mut cluster.nodes[1], cluster.now);
     let echo = |receiver_incarnation, timestamp| Gossip {
         news: Vec::new(),
         head: Some(Header {
@@ -457,9 +457,9 @@ fn echo_for_an_earlier_incarnation_is_ignored() {
             ..Header::default()
         }),
     };
-    let timestamp = state.links[0].last_sent_timestamp;
-    state.receive(0, echo(6, timestamp), now);
-    assert!(state.links[0].unconfirmed.is_some());
-    state.receive(0, echo(7, timestamp), now);
-    assert!(state.links[0].unconfirmed.is_none());
+    let timestamp = node.links[0].last_sent_timestamp;
+    node.receive(0, echo(6, timestamp), now);
+    assert!(node.links[0].unconfirmed.is_some());
+    node.receive(0, echo(7, timestamp), now);
+    assert!(node.links[0].unconfirmed.is_none());
 }

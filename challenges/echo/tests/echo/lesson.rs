@@ -34,6 +34,6 @@ fn output_for_unknown_request_matches_lesson() {
         run_pipeline(printf_command, "--strategy by-hand"),
         outputs[0]
     );
-    let runtime_output = run_pipeline(printf_command, "");
-    assert!(runtime_output.ends_with(outputs[1]), "{runtime_output}");
+    let default_output = run_pipeline(printf_command, "");
+    assert!(default_output.ends_with(outputs[1]), "{default_output}");
 }

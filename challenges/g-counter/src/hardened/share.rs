@@ -43,13 +43,15 @@ impl Share {
 ///
 /// Panics if seq-kv rejects the request.
 pub async fn take_over(cx: &Context) -> Share {
-    let increment = |stored_json: Option<Box<RawValue>>| {
+    let increment_version = |stored_json: Option<Box<RawValue>>| {
         let share = parse(cx.id(), stored_json.as_deref(), cx);
         to_raw_value(&share.next_version(share.total)).expect("a share can be written as JSON")
     };
-    let stored_json = with_retries(cx, async |cx| cx.seq_kv().update(cx.id(), increment).await)
-        .await
-        .unwrap_or_else(|error| panic!("the share cannot be taken over: {error}"));
+    let stored_json = with_retries(cx, async |cx| {
+        cx.seq_kv().update(cx.id(), increment_version).await
+    })
+    .await
+    .unwrap_or_else(|error| panic!("the share cannot be taken over: {error}"));
     parse(cx.id(), Some(&stored_json), cx)
 }
 

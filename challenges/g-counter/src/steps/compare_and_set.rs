@@ -12,8 +12,8 @@ pub struct CompareAndSet;
 
 impl Step for CompareAndSet {
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
-        let add = |sum: Option<u128>| sum.unwrap_or(0) + u128::from(delta);
-        cx.seq_kv().update(SUM, add).await?;
+        let add_delta = |sum: Option<u128>| sum.unwrap_or(0) + u128::from(delta);
+        cx.seq_kv().update(SUM, add_delta).await?;
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use crate::steps::node::Step;
 use crate::steps::own_key::{OwnKey, sum_of_others};
 
 /// The time between refreshes. A read misses the adds that other nodes have stored since the last refresh.
-const PERIOD: Duration = Duration::from_millis(1500);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(1500);
 
 /// A counter that caches the sum of the other nodes' totals in memory.
 #[derive(Default)]
@@ -29,7 +29,7 @@ impl Step for Memory {
 
     async fn background(&self, cx: &Context) {
         loop {
-            cx.sleep(PERIOD).await;
+            cx.sleep(REFRESH_INTERVAL).await;
             match sum_of_others(cx).await {
                 Ok(sum) => self.cached_sum.set(sum),
                 Err(error) => cx.log(&format!("cannot refresh the cache: {error}")),

@@ -25,8 +25,8 @@ impl Step for OwnKey {
     }
 
     async fn read(&self, cx: &Context) -> Result<u128> {
-        let others = sum_of_others(cx).await?;
-        Ok(self.total.get() + others)
+        let others_sum = sum_of_others(cx).await?;
+        Ok(self.total.get() + others_sum)
     }
 }
 

@@ -13,22 +13,22 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
 
-fn run_step(config: &Configuration, step: Variant) -> Run {
+fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
         .run(config.load())
 }
 
-/// Asserts that the adversary finds no bug in `step`. The nodes communicate only through the key-value store, so there
-/// is no traffic between them.
-fn assert_step_survives(step: Variant) {
+/// Asserts that the adversary finds no bug in `strategy`. The nodes communicate only through the key-value store, so
+/// there is no traffic between them.
+fn assert_strategy_survives(strategy: Variant) {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, |config| {
-        run_step(config, step)
+        run_strategy(config, strategy)
     });
 }
 
-/// `crate::swarm::run` runs the `versions` strategy.
+/// The function `crate::swarm::run` always uses the `versions` strategy.
 #[test]
 fn versions_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, crate::swarm::run);
@@ -36,12 +36,12 @@ fn versions_strategy_survives_adversary() {
 
 #[test]
 fn simple_strategy_survives_adversary() {
-    assert_step_survives(Variant::Simple);
+    assert_strategy_survives(Variant::Simple);
 }
 
 #[test]
 fn change_first_strategy_survives_adversary() {
-    assert_step_survives(Variant::ChangeFirst);
+    assert_strategy_survives(Variant::ChangeFirst);
 }
 
 /// In the `own-key` strategy, each node writes its total to its own key in the key-value store. Concurrent adds cause
@@ -51,6 +51,6 @@ fn change_first_strategy_survives_adversary() {
 fn adversary_finds_lost_update_in_own_key_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);
     assert_finds(swarm, |config| {
-        has_anomaly(&run_step(config, Variant::OwnKey))
+        has_anomaly(&run_strategy(config, Variant::OwnKey))
     });
 }

@@ -86,7 +86,7 @@ fn partition_does_not_affect_the_counter() {
 /// This is the scenario of challenge 4 with `Ack::Local`. A node acknowledges an add before seq-kv has stored it, which
 /// saves messages.
 #[test]
-fn local_ack_mode_meets_lower_message_target() {
+fn local_ack_mode_needs_few_messages() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(3, counter(Ack::Local))
@@ -229,10 +229,10 @@ fn idle_counter_sends_no_periodic_messages() {
         // At startup, each of the three nodes makes two requests to seq-kv: it reads its own key and then updates it.
         // For the final read, it makes three requests: it updates its key again, and reads the keys of the other two
         // nodes. Each request costs two messages, including the reply.
-        let (startup_messages, refresh_messages) = (4, 2 + 2 * 2);
+        let (startup_messages, final_read_messages) = (4, 2 + 2 * 2);
         assert_eq!(
             run.journal().servers.sent,
-            3 * (startup_messages + refresh_messages)
+            3 * (startup_messages + final_read_messages)
         );
     });
 }

@@ -16,7 +16,7 @@ fn node(cx: &Context) -> AnyNode {
 
 /// Uses the settings of Fly.io's challenge 4, the grow-only counter.
 #[test]
-fn challenge_4_meets_message_target() {
+fn solution_sends_few_messages_in_challenge_4() {
     for_seeds(2, |seed| {
         let run = Simulation::new(seed)
             .nodes(3, node)
@@ -45,7 +45,7 @@ fn sum_is_correct_despite_partitions_and_latency() {
 /// The nodes restart very quickly in this test. The key-value store can therefore receive a request from a node's old
 /// process after it has received a request from the new process.
 #[test]
-fn acknowledged_adds_survive_kills() {
+fn acknowledged_increments_survive_node_kills() {
     for_seeds(3, |seed| {
         let run = Simulation::new(seed)
             .nodes(3, node)

@@ -62,18 +62,18 @@ fn one_key_strategy_loses_a_concurrent_add() {
 /// another node must have returned a stale total.
 #[test]
 fn compare_and_set_strategy_keeps_all_adds_but_has_stale_reads() {
-    let is_stale = |seed| {
+    let has_stale_read = |seed| {
         let run = run(Seed(seed), Variant::CompareAndSet);
         let (max_read, expected_sum) = max_read_and_expected_sum(&run);
         assert_eq!(max_read, expected_sum);
         run.verdict() == Verdict::Invalid
     };
-    let stale_count = (0..5).filter(|seed| is_stale(*seed)).count();
-    assert!(stale_count >= 3, "{stale_count}");
+    let stale_run_count = (0..5).filter(|seed| has_stale_read(*seed)).count();
+    assert!(stale_run_count >= 3, "{stale_run_count}");
 }
 
 #[test]
-fn later_steps_are_valid_without_restarts() {
+fn steps_after_compare_and_set_are_valid_without_restarts() {
     let steps = [
         Variant::ChangeFirst,
         Variant::OwnKey,
@@ -90,7 +90,7 @@ fn later_steps_are_valid_without_restarts() {
 }
 
 #[test]
-fn own_key_strategy_adds_in_one_round_trip() {
+fn own_key_strategy_needs_one_round_trip_per_add() {
     // The 1.0 quantile is the maximum.
     let max_add_latency = |strategy| run(Seed(1), strategy).latency_of("add", 1.0);
     // In the `ChangeFirst` strategy, all nodes still add to one shared key.

@@ -13,16 +13,16 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
 
-fn run_step(config: &Configuration, step: Strategy) -> Run {
+fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
         .run(config.load())
 }
 
-fn assert_step_survives(step: Strategy) {
+fn assert_strategy_survives(strategy: Strategy) {
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
-        run_step(config, step)
+        run_strategy(config, strategy)
     });
 }
 
@@ -34,10 +34,10 @@ fn rounds_strategy_survives_adversary() {
 
 #[test]
 fn simple_strategy_survives_adversary() {
-    assert_step_survives(Strategy::Simple);
+    assert_strategy_survives(Strategy::Simple);
 }
 
 #[test]
 fn retry_strategy_survives_adversary() {
-    assert_step_survives(Strategy::Retry);
+    assert_strategy_survives(Strategy::Retry);
 }

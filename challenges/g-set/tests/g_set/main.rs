@@ -146,13 +146,17 @@ fn paused_node_catches_up() {
 
 /// Returns the node index and the time of each kill in a run.
 fn kills(run: &Run) -> Vec<(usize, Duration)> {
-    let killed_names = |op: &Operation| match &op.value {
+    let killed_node_names = |op: &Operation| match &op.value {
         Value::Map(nodes) => nodes.keys().cloned().collect(),
         _ => Vec::new(),
     };
     let kills = run.history().iter().filter(|op| op.f == "kill");
     kills
-        .flat_map(|op| killed_names(op).into_iter().map(|name| (name, op.time)))
+        .flat_map(|op| {
+            killed_node_names(op)
+                .into_iter()
+                .map(|name| (name, op.time))
+        })
         .map(|(name, time)| {
             let node_index =
                 (0..NODES).find(|node| name == Value::from(format!("n{node}").as_str()));

@@ -18,7 +18,7 @@ fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
 }
 
 #[test]
-fn only_first_step_loses_elements_in_a_partition() {
+fn partition_loses_elements_only_without_retransmission() {
     let run_partitioned = |seed, strategy| {
         let partition = Partition::halves().every(secs(5));
         let run = cluster(seed, strategy).nemesis(partition).run(load());
@@ -35,7 +35,7 @@ fn only_first_step_loses_elements_in_a_partition() {
 }
 
 /// Returns the length in bytes of the longest gossip message.
-fn max_message_len(run: &Run) -> usize {
+fn max_gossip_len(run: &Run) -> usize {
     let table = run.message_table();
     let bodies = table.rows.iter().map(|row| table.body(row));
     let gossip_bodies = bodies.filter(|body| body.contains("\"gossip\""));
@@ -43,7 +43,7 @@ fn max_message_len(run: &Run) -> usize {
 }
 
 #[test]
-fn message_count_and_size_of_each_step_are_in_expected_range() {
+fn message_counts_and_sizes_match_the_lesson() {
     let [retry_run, simple_run, rounds_run] = [Strategy::Retry, Strategy::Simple, Strategy::Rounds]
         .map(|step| {
             let run = cluster(Seed(1), step).record_all_messages().run(load());
@@ -53,7 +53,7 @@ fn message_count_and_size_of_each_step_are_in_expected_range() {
     assert!(retry_run.messages_per_op() > 3.5);
     assert!(simple_run.messages_per_op() < 1.0);
     assert!(rounds_run.messages_per_op() < 0.25);
-    let (simple_len, rounds_len) = (max_message_len(&simple_run), max_message_len(&rounds_run));
+    let (simple_len, rounds_len) = (max_gossip_len(&simple_run), max_gossip_len(&rounds_run));
     assert!(
         simple_len > 5 * rounds_len,
         "{simple_len} and {rounds_len} bytes"

@@ -151,20 +151,25 @@ impl Balancer {
 
     /// Records another node's load report. `request_number` is the sequence number of the `run` request that carried
     /// the report, or `None` if another kind of message carried it.
-    pub fn record_report(self: &Rc<Self>, from: usize, report: &Report, number: Option<u64>) {
+    pub fn record_report(
+        self: &Rc<Self>,
+        from: usize,
+        report: &Report,
+        request_number: Option<u64>,
+    ) {
         let incarnation = Some(report.incarnation);
         let last_received = &mut *self.last_received.borrow_mut();
         let last_received = last_received.entry(from).or_default();
         if last_received.0 != incarnation {
             *last_received = (incarnation, 0);
         }
-        last_received.1 = last_received.1.max(number.unwrap_or(0));
+        last_received.1 = last_received.1.max(request_number.unwrap_or(0));
         self.peers.borrow_mut()[from].apply_report(report, Instant::now());
         self.request_pass();
     }
 
     /// Returns a report of this node's load, addressed to the node with index `recipient`.
-    pub(crate) fn load_report_for(&self, position: usize) -> Report {
+    pub(crate) fn load_report_for(&self, recipient: usize) -> Report {
         let now = Instant::now();
         let free_at = self.worker.free_at(now).into_iter();
         Report {
@@ -177,7 +182,7 @@ impl Balancer {
             seen: self
                 .last_received
                 .borrow()
-                .get(&position)
+                .get(&recipient)
                 .map_or(0, |(_, number)| *number),
         }
     }

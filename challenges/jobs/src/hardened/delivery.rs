@@ -64,19 +64,19 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
         Mode::Anywhere => FORWARDED_QUERY_INTERVAL,
         _ => expected_reply_time(balancer, &job, target, now),
     };
-    let number = balancer.peers.borrow_mut()[target].record_sent_job(job.units, mode, now);
-    let run = Run {
+    let sequence_number = balancer.peers.borrow_mut()[target].record_sent_job(job.units, mode, now);
+    let request = Run {
         job: job.id.clone(),
         units: job.units,
         attempt,
         mode,
-        number,
+        number: sequence_number,
         report: balancer.load_report_for(target),
     };
     let node = &balancer.cx.nodes()[target];
     let call = balancer
         .cx
-        .call_within::<Answer>(CALL_TIMEOUT, node, &PeerRequest::Run(run));
+        .call_within::<Answer>(CALL_TIMEOUT, node, &PeerRequest::Run(request));
     let this = Rc::clone(balancer);
     balancer.cx.spawn(async move {
         let queried_attempt = match mode {
@@ -89,7 +89,7 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
             answer = call => this.handle_run_reply(target, answer, now, mode),
             result = poll_job_status(&this, &job.id, queried_attempt, target, query_at) => result,
         };
-        this.peers.borrow_mut()[target].remove_outstanding(number);
+        this.peers.borrow_mut()[target].remove_outstanding(sequence_number);
         this.apply_attempt_result(job, attempt, target, mode, attempt_result)
             .await;
         this.request_pass();

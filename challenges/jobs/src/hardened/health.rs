@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn overdue_worker_is_not_usable() {
+    fn worker_with_an_overdue_job_is_not_usable() {
         let mut health = Health::default();
         health.set_overdue(true);
         assert!(!health.is_usable(0));

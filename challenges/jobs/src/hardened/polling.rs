@@ -183,8 +183,8 @@ pub fn probe_peers(balancer: &Rc<Balancer>) {
     let due_peers: Vec<usize> = {
         let peers = &mut *balancer.peers.borrow_mut();
         let peers = peers.iter_mut().enumerate();
-        let others = peers.filter(|(position, _)| *position != balancer.own_index);
-        let due_peers = others.filter_map(|(position, peer)| is_due(peer).then_some(position));
+        let others = peers.filter(|(index, _)| *index != balancer.own_index);
+        let due_peers = others.filter_map(|(index, peer)| is_due(peer).then_some(index));
         due_peers.collect()
     };
     for node in due_peers {

@@ -48,10 +48,10 @@ impl Policy for Best {
             .min_by_key(finish_time)
             .expect("there is a worker");
         let is_free = worker.earliest_start(now) <= now + worker.one_way + ARRIVE_EARLY;
-        let is_local = is_free && worker.position == me;
+        let can_start_here = is_free && worker.position == me;
         // To *pass* a job is to forward it. `Later` and `Wait` both keep the job, but only `Later` reserves a slot.
         match situation.dispatcher {
-            Some(dispatcher) if !job.is_passed && !is_local => Choice::Pass(dispatcher),
+            Some(dispatcher) if !job.is_passed && !can_start_here => Choice::Pass(dispatcher),
             _ if job.units > LONG_JOB_UNITS && !can_start_long_job(situation) => Choice::Wait,
             _ if is_free => Choice::Run(worker.position),
             _ => Choice::Later(worker.position),

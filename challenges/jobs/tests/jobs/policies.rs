@@ -8,13 +8,16 @@ use jobs::policy::Kind;
 use crate::cluster::{Scenario, analysis, cluster, load};
 
 /// Runs the scenario once with each policy. Asserts that every run is valid and satisfies `is_as_expected`.
-fn assert_all_policies_survive(scenario: Scenario, fault_occurred: fn(&Run) -> bool) {
+fn assert_all_policies_survive(scenario: Scenario, is_as_expected: fn(&Run) -> bool) {
     for_seeds(1, |seed| {
         for policy in Kind::ALL {
             let load = load(scenario, 0.5).time_limit(secs(9));
             let run = cluster(seed, policy, scenario).run(load);
             run.assert_valid();
-            assert!(fault_occurred(&run), "{policy:?}: the run did not go as expected");
+            assert!(
+                is_as_expected(&run),
+                "{policy:?}: the run did not go as expected"
+            );
         }
     });
 }
@@ -36,12 +39,12 @@ fn killed_worker_loses_no_acknowledged_job() {
 }
 
 #[test]
-fn partition_duplicates_only_affected_jobs() {
+fn only_jobs_affected_by_a_partition_run_twice() {
     assert_all_policies_survive(Scenario::Partition, |run| run.net().dropped > 0);
 }
 
 #[test]
-fn pause_duplicates_only_affected_jobs() {
+fn only_jobs_affected_by_a_pause_run_twice() {
     assert_all_policies_survive(Scenario::Pause, |run| run.pauses() > 0);
 }
 
@@ -51,8 +54,8 @@ fn pause_duplicates_only_affected_jobs() {
 /// to the ideal scheduler only at low load.
 #[test]
 fn best_policy_is_close_to_reference_schedulers() {
-    let cases_for = |scenario, loads: &[f64]| {
-        loads
+    let cases_for = |scenario, utilizations: &[f64]| {
+        utilizations
             .iter()
             .map(|utilization| (scenario, *utilization))
             .collect()
@@ -77,9 +80,9 @@ fn best_policy_is_close_to_reference_schedulers() {
                     "{scenario:?}, load {utilization}: {ratio_to_ideal}"
                 );
             }
-            let is_within_bound = ratio_to_central <= 1.5;
+            let is_close_to_central = ratio_to_central <= 1.5;
             assert!(
-                is_within_bound,
+                is_close_to_central,
                 "{scenario:?}, load {utilization}: {ratio_to_central}"
             );
         }

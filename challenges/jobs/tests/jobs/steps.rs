@@ -17,7 +17,7 @@ fn analyze(policy: Kind, scenario: Scenario) -> JobsAnalysis {
 }
 
 /// Returns the p99 slowdown. A job's slowdown is its response time divided by its service time.
-fn slowdown(policy: Kind, scenario: Scenario) -> f64 {
+fn p99_slowdown(policy: Kind, scenario: Scenario) -> f64 {
     let slowdown = analyze(policy, scenario).slowdown(0.99);
     slowdown.expect("jobs ran")
 }
@@ -40,8 +40,8 @@ fn each_step_lowers_p99_slowdown() {
 
 #[test]
 fn two_choices_handles_unequal_workers_better_than_round_robin() {
-    let round_robin = slowdown(Kind::RoundRobin, Scenario::Unequal);
-    let two_choices = slowdown(Kind::TwoChoices, Scenario::Unequal);
+    let round_robin = p99_slowdown(Kind::RoundRobin, Scenario::Unequal);
+    let two_choices = p99_slowdown(Kind::TwoChoices, Scenario::Unequal);
     assert!(round_robin > 100.0, "{round_robin}");
     assert!(two_choices < 50.0, "{two_choices}");
 }

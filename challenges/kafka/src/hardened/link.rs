@@ -65,7 +65,7 @@ pub struct Link {
     /// The deadline for sending the next message, or `None` if no message is scheduled.
     send_at: Option<Instant>,
     /// The deadline for the peer's reply if a client of this node is waiting for that reply, or `None` otherwise.
-    reply_at: Option<Instant>,
+    reply_deadline: Option<Instant>,
     /// When this node last scheduled a request to the peer or received a request from the peer.
     last_request_at: Option<Instant>,
     heartbeat_at: Instant,
@@ -88,7 +88,7 @@ impl Link {
             first_heard_at: now,
             round_trip: Duration::ZERO,
             send_at: Some(now),
-            reply_at: None,
+            reply_deadline: None,
             last_request_at: None,
             heartbeat_at: now,
             owes_ack: false,
@@ -115,10 +115,13 @@ impl Link {
         );
     }
 
-    /// Schedules a message to be sent no later than `send_at`. The message asks the peer to reply by `reply_at`.
-    pub fn request_by(&mut self, send_at: Instant, reply_at: Instant) {
+    /// Schedules a message to be sent no later than `send_at`. The message asks the peer to reply by `reply_deadline`.
+    pub fn request_by(&mut self, send_at: Instant, reply_deadline: Instant) {
         self.send_by(send_at);
-        self.reply_at = Some(self.reply_at.map_or(reply_at, |at| at.min(reply_at)));
+        self.reply_deadline = Some(
+            self.reply_deadline
+                .map_or(reply_deadline, |at| at.min(reply_deadline)),
+        );
     }
 
     /// Schedules a message that must be answered within `budget`. Each of the two nodes may wait for half of the
@@ -190,13 +193,13 @@ impl Link {
     pub fn on_sent(&mut self, now: Instant) -> Option<Duration> {
         self.send_at = None;
         self.owes_ack = false;
-        let reply_at = self.reply_at.take()?;
-        Some(reply_at.saturating_duration_since(now))
+        let reply_deadline = self.reply_deadline.take()?;
+        Some(reply_deadline.saturating_duration_since(now))
     }
 
     /// Cancels the scheduled message, since there is nothing to send.
     pub fn cancel_send(&mut self) {
-        (self.send_at, self.reply_at) = (None, None);
+        (self.send_at, self.reply_deadline) = (None, None);
     }
 
     /// Starts or stops the retransmission timer for committed offsets. If `made_progress` is true, the timer's backoff

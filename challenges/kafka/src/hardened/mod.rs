@@ -47,7 +47,7 @@ use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
 
 /// How long a `send` request waits for a reachable leader. After that, the request fails with a definite error.
-const REFUSE_AFTER: Duration = Duration::from_millis(900);
+const LEADER_WAIT_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// How long a `send` request waits for its message to be committed. After that, the node reports the outcome as
 /// unknown. The clients' own timeout is slightly longer.
@@ -59,7 +59,7 @@ const STARTUP_DELAY: Duration = Duration::from_millis(100);
 
 /// How long a node waits before it retries a failed registration. On every start, a node registers in lin-kv to get a
 /// new *incarnation* number, which distinguishes the new process from earlier ones.
-const START_RETRY_DELAY: Duration = Duration::from_secs(1);
+const REGISTRATION_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A request from a client or from another broker.
 #[derive(Deserialize)]
@@ -128,9 +128,9 @@ impl Kafka {
     /// Creates a node with empty logs.
     pub fn new(cx: &Context, settings: Settings) -> Self {
         let nodes = cx.nodes();
-        let me = nodes.iter().position(|node| **node == *cx.id());
-        let me = me.expect("the node list contains this node");
-        let mut broker = Broker::new(me, nodes.len(), settings.for_nodes(nodes.len()));
+        let own_index = nodes.iter().position(|node| **node == *cx.id());
+        let own_index = own_index.expect("the node list contains this node");
+        let mut broker = Broker::new(own_index, nodes.len(), settings.for_nodes(nodes.len()));
         let is_single_node = nodes.len() == 1;
         if is_single_node {
             // A single node skips the registration, and always runs as incarnation 1.
@@ -156,7 +156,7 @@ impl Kafka {
         let now = Instant::now();
         let (ticket, mut offset_receiver) = self.broker.borrow_mut().submit(key, msg, now);
         self.flush_output(cx);
-        if let Ok(result) = timeout(REFUSE_AFTER, &mut offset_receiver).await {
+        if let Ok(result) = timeout(LEADER_WAIT_TIMEOUT, &mut offset_receiver).await {
             let offset = result.map_err(|_| Error::crash("the request was dropped"))?;
             return Ok(Reply::SendOk { offset });
         }
@@ -202,7 +202,7 @@ impl Kafka {
                 Ok(incarnation) => break incarnation,
                 Err(e) => cx.log(&format!("lin-kv cannot register this incarnation: {e}")),
             }
-            sleep(START_RETRY_DELAY).await;
+            sleep(REGISTRATION_RETRY_DELAY).await;
         };
         self.broker.borrow_mut().start(incarnation, Instant::now());
         self.is_started.set(true);
@@ -309,11 +309,11 @@ impl Node for Kafka {
 /// Returns whether all numbers in a message were parsed exactly. An integer that does not fit in 64 bits is parsed as a
 /// float, and may lose digits. Any float of magnitude 2⁶³ or more could be such an integer, so it counts as inexact.
 fn has_only_exact_numbers(msg: &Value) -> bool {
-    const LIMIT: f64 = (1_u64 << 63) as f64;
+    const MIN_INEXACT_MAGNITUDE: f64 = (1_u64 << 63) as f64;
     match msg {
-        Value::Number(number) if number.is_f64() => {
-            number.as_f64().is_some_and(|float| float.abs() < LIMIT)
-        }
+        Value::Number(number) if number.is_f64() => number
+            .as_f64()
+            .is_some_and(|float| float.abs() < MIN_INEXACT_MAGNITUDE),
         Value::Array(items) => items.iter().all(has_only_exact_numbers),
         Value::Object(fields) => fields.values().all(has_only_exact_numbers),
         _ => true,

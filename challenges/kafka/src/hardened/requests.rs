@@ -32,9 +32,9 @@ pub struct Request {
 pub struct Requests {
     last_ticket: u64,
     held: VecDeque<Request>,
-    /// The requests in flight. Their sequence numbers are consecutive and end at `latest_number`.
+    /// The requests in flight. Their sequence numbers are consecutive and end at `last_sequence_number`.
     in_flight: VecDeque<Request>,
-    latest_number: u64,
+    last_sequence_number: u64,
     /// How many of the requests in flight have been sent to the current leader.
     sent_count: usize,
     /// The retransmission timer for requests that the leader has not answered.
@@ -77,13 +77,13 @@ impl Requests {
 
     /// Assigns sequence numbers to all held requests, which puts them in flight.
     pub fn release(&mut self) {
-        self.latest_number += self.held.len() as u64;
+        self.last_sequence_number += self.held.len() as u64;
         self.in_flight.append(&mut self.held);
     }
 
     /// Returns the requests in flight, each with its sequence number.
     pub fn in_flight(&self) -> impl Iterator<Item = (u64, &Request)> {
-        (self.first_number()..).zip(&self.in_flight)
+        (self.first_sequence_number()..).zip(&self.in_flight)
     }
 
     /// Returns the requests that have not yet been sent to the current leader, and marks them as sent. Returns `None`
@@ -91,7 +91,7 @@ impl Requests {
     pub fn take_unsent(&mut self) -> Option<ForwardedRequests> {
         let unsent = self.in_flight.range(self.sent_count..);
         let forwarded_requests = ForwardedRequests {
-            first: self.first_number() + self.sent_count as u64,
+            first: self.first_sequence_number() + self.sent_count as u64,
             requests: unsent
                 .map(|request| (request.key.clone(), request.msg.clone()))
                 .collect(),
@@ -126,10 +126,10 @@ impl Requests {
     ///
     /// Panics if the request is not the oldest one in flight. The leader commits this node's requests in order and
     /// without duplicates. Answering any other request would give a client the offset of the wrong message.
-    pub fn resolve(&mut self, number: u64, offset: u64) {
+    pub fn resolve(&mut self, sequence_number: u64, offset: u64) {
         assert_eq!(
-            number,
-            self.first_number(),
+            sequence_number,
+            self.first_sequence_number(),
             "a node's requests are committed in order and without duplicates"
         );
         let request = self.in_flight.pop_front();
@@ -139,8 +139,8 @@ impl Requests {
         let _ = request.reply.send(offset);
     }
 
-    fn first_number(&self) -> u64 {
-        self.latest_number + 1 - self.in_flight.len() as u64
+    fn first_sequence_number(&self) -> u64 {
+        self.last_sequence_number + 1 - self.in_flight.len() as u64
     }
 }
 

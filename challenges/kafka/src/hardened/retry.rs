@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The delay before the first retry. A peer may hold back an acknowledgement to batch it, so this delay is longer than
-/// the maximum batching delay.
+/// The delay before the first retry. A peer may hold back an acknowledgement to batch it, so this delay must be longer
+/// than the maximum batching delay.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The cap on the exponential backoff. The timer waits for the backoff plus two round trips.
@@ -17,7 +17,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 pub struct RetryTimer {
     fires_at: Option<Instant>,
     /// The number of times that the timer has fired since the backoff was last reset.
-    timeout_count: u32,
+    fired_count: u32,
 }
 
 impl RetryTimer {
@@ -34,7 +34,7 @@ impl RetryTimer {
             *self = Self::default();
         }
         if has_unacked && self.fires_at.is_none() {
-            let backoff = FIRST_RETRY_DELAY * 2_u32.pow(self.timeout_count.min(8));
+            let backoff = FIRST_RETRY_DELAY * 2_u32.pow(self.fired_count.min(8));
             self.fires_at = Some(now + backoff.min(MAX_RETRY_DELAY) + 2 * round_trip);
         }
     }
@@ -45,7 +45,7 @@ impl RetryTimer {
         let has_fired = self.fires_at.is_some_and(|deadline| deadline <= now);
         if has_fired {
             self.fires_at = None;
-            self.timeout_count += 1;
+            self.fired_count += 1;
         }
         has_fired
     }

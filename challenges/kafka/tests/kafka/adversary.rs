@@ -16,10 +16,10 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().rate(20.0..=60.0)
 }
 
-fn run_step(config: &Configuration, step: Variant) -> Run {
+fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
         .run(config.load())
 }
 
@@ -32,11 +32,13 @@ fn is_vacuous(run: &Run) -> bool {
 
 /// Asserts that a strategy survives the adversary. `traffic` says whether its nodes send messages to each other.
 /// Message duplication is disabled, because these strategies would append a duplicated message twice.
-fn assert_step_survives(step: Variant, traffic: Traffic) {
+fn assert_strategy_survives(strategy: Variant, traffic: Traffic) {
     let swarm = swarm()
         .time_limit(secs(10), secs(3))
         .without(&[FaultKind::Duplication]);
-    assert_survives_unless_vacuous(swarm, traffic, is_vacuous, |config| run_step(config, step));
+    assert_survives_unless_vacuous(swarm, traffic, is_vacuous, |config| {
+        run_strategy(config, strategy)
+    });
 }
 
 /// In each run, `crate::swarm::run` kills one node at a random time. The adversary itself kills no nodes.
@@ -52,30 +54,30 @@ fn in_sync_strategy_survives_adversary_and_one_kill() {
 
 #[test]
 fn simple_strategy_survives_adversary() {
-    assert_step_survives(Variant::Simple, Traffic::BetweenNodes);
+    assert_strategy_survives(Variant::Simple, Traffic::BetweenNodes);
 }
 
 /// The `Copies` strategy replicates each message to all nodes.
 #[test]
 fn copies_strategy_survives_adversary() {
-    assert_step_survives(Variant::Copies, Traffic::BetweenNodes);
+    assert_strategy_survives(Variant::Copies, Traffic::BetweenNodes);
 }
 
 #[test]
 fn leader_strategy_survives_adversary() {
-    assert_step_survives(Variant::Leader, Traffic::BetweenNodes);
+    assert_strategy_survives(Variant::Leader, Traffic::BetweenNodes);
 }
 
 #[test]
 fn compare_and_set_strategy_survives_adversary() {
-    assert_step_survives(Variant::CompareAndSet, Traffic::NoneBetweenNodes);
+    assert_strategy_survives(Variant::CompareAndSet, Traffic::NoneBetweenNodes);
 }
 
 /// This test lets the adversary kill nodes, because partitions alone expose no bug in any of the strategies.
 #[test]
 fn adversary_finds_data_loss_in_leader_strategy() {
     assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |config| {
-        let run = run_step(config, Variant::Leader);
+        let run = run_strategy(config, Variant::Leader);
         has_anomaly(&run) && !is_vacuous(&run)
     });
 }

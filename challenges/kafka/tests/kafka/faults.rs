@@ -151,7 +151,7 @@ fn pauses_cause_no_loss_or_duplicates() {
 }
 
 #[test]
-fn lost_duplicated_and_reordered_messages_are_tolerated() {
+fn packet_loss_duplication_and_reordering_are_tolerated() {
     for_each_seed(|seed| {
         let simulation = cluster(seed, 3)
             .nemesis(Loss::of(0.1).between(secs(0), secs(14)))
@@ -185,14 +185,14 @@ fn leader_crash_during_takeover_loses_no_acks() {
 const WAVE_PERIOD: Duration = secs(10);
 
 /// Faults happen only during this initial part of each wave. The rest of the wave gives a killed node time to catch up.
-const FAULT_PERIOD: Duration = secs(6);
+const FAULT_WINDOW: Duration = secs(6);
 
 /// Adds three waves of faults. Each wave has one kill, two partitions and one pause, all at random times.
 fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
     let mut rng = seed.stream("waves");
     (0..3).fold(simulation, |simulation, wave| {
         let mut at_random_times = |fault: fn(Duration, Duration) -> Schedule| {
-            let mut time = || WAVE_PERIOD * wave + FAULT_PERIOD.mul_f64(rng.random());
+            let mut time = || WAVE_PERIOD * wave + FAULT_WINDOW.mul_f64(rng.random());
             let (first, second) = (time(), time());
             fault(first.min(second), first.max(second) + ms(300))
         };
@@ -239,10 +239,10 @@ fn full_cluster_crash_does_not_reuse_offsets() {
             let run = simulation.run(load(nodes, 300.0));
             assert_eq!(run.kills(), nodes);
             assert_only_loss_errors(&run);
-            let is_late_send = |(invocation, _): &(&Operation, _)| {
+            let is_send_after_restart = |(invocation, _): &(&Operation, _)| {
                 invocation.f == "send" && invocation.time > secs(7)
             };
-            for (_, completion) in super::requests(&run).filter(is_late_send) {
+            for (_, completion) in super::requests(&run).filter(is_send_after_restart) {
                 assert_eq!(completion.kind, Kind::Fail, "{completion:?}");
             }
         });

@@ -28,12 +28,12 @@ use glomers::Context;
 use kafka::{Kafka, Settings};
 
 /// Returns a cluster with default settings.
-fn cluster(seed: Seed, nodes: usize) -> Simulation {
-    cluster_with(Settings::default(), seed, nodes)
+fn cluster(seed: Seed, node_count: usize) -> Simulation {
+    cluster_with(Settings::default(), seed, node_count)
 }
 
-fn cluster_with(settings: Settings, seed: Seed, nodes: usize) -> Simulation {
-    Simulation::new(seed).nodes(nodes, move |cx: &Context| Kafka::new(cx, settings))
+fn cluster_with(settings: Settings, seed: Seed, node_count: usize) -> Simulation {
+    Simulation::new(seed).nodes(node_count, move |cx: &Context| Kafka::new(cx, settings))
 }
 
 /// Returns settings with a replication factor of 1, so the leader acknowledges a message without waiting for a
@@ -46,10 +46,10 @@ fn one_replica() -> Settings {
 }
 
 /// Returns the challenge's workload at the given rate, with two clients per node.
-fn load(nodes: usize, rate: f64) -> Load {
+fn load(node_count: usize, rate: f64) -> Load {
     Load::of(workload::Kafka)
         .rate(rate)
-        .concurrency(2 * nodes)
+        .concurrency(2 * node_count)
         .time_limit(secs(20))
 }
 
@@ -93,19 +93,27 @@ impl Outcomes {
 }
 
 /// Returns the index of the node that an operation was sent to.
-fn node_of(operation: &Operation, nodes: usize) -> usize {
+fn node_of(operation: &Operation, node_count: usize) -> usize {
     match operation.process {
-        Process::Client(process) => process as usize % nodes,
+        Process::Client(process) => process as usize % node_count,
         Process::Nemesis => unreachable!("the nemesis is not a client"),
     }
 }
 
 /// Asserts that every request that was sent to one of `target_nodes` in the time range `from..to` succeeded.
-fn assert_all_ok(run: &Run, nodes: usize, target_nodes: &[usize], from: Duration, to: Duration) {
+fn assert_all_ok(
+    run: &Run,
+    node_count: usize,
+    target_nodes: &[usize],
+    from: Duration,
+    to: Duration,
+) {
     let window = from..to;
     let mut count = 0;
     for (invocation, completion) in requests(run) {
-        if window.contains(&invocation.time) && target_nodes.contains(&node_of(invocation, nodes)) {
+        if window.contains(&invocation.time)
+            && target_nodes.contains(&node_of(invocation, node_count))
+        {
             assert_eq!(completion.kind, Kind::Ok, "{completion:?}");
             count += 1;
         }

@@ -86,7 +86,7 @@ fn send_without_concurrent_requests_does_not_wait() {
 
 /// A node that replies slowly is not suspected of having failed, so no request is refused.
 #[test]
-fn slow_links_cause_no_refusals() {
+fn all_requests_succeed_on_slow_links() {
     for_seeds(3, |seed| {
         let run = cluster(seed, 3)
             .latency(Latency::exponential(ms(100)))

@@ -59,7 +59,7 @@ fn offsets_committed_during_a_partition_reach_every_node() {
 }
 
 #[test]
-fn messages_survive_random_faults_except_kills_and_duplication() {
+fn random_faults_cause_no_anomalies() {
     // A swarm generates a random test configuration from each seed: a cluster, a load and a set of faults. Each run
     // here lasts 12 s, and the last 4 s are free of faults. The test tries three seeds, and injects neither
     // kills nor duplicate messages.
@@ -76,7 +76,7 @@ fn messages_survive_random_faults_except_kills_and_duplication() {
         assert!(
             !run.warnings()
                 .iter()
-                .any(|warning| warning.kind.disproves_solution()),
+                .any(|warning| warning.kind.proves_bug()),
             "{:?}",
             run.warnings()
         );

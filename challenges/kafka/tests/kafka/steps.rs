@@ -43,7 +43,7 @@ fn memory_strategy_is_valid_on_one_node() {
 }
 
 #[test]
-fn first_two_steps_reuse_offsets_on_two_nodes() {
+fn memory_and_read_write_strategies_reuse_offsets_on_two_nodes() {
     for_seeds(1, |seed| {
         for step in [Variant::Memory, Variant::ReadWrite] {
             let errors = errors(&run_without_faults(seed, 2, step));
@@ -56,7 +56,7 @@ fn first_two_steps_reuse_offsets_on_two_nodes() {
 }
 
 #[test]
-fn later_steps_are_valid_on_two_nodes() {
+fn later_strategies_are_valid_on_two_nodes_and_use_few_messages() {
     let steps = [
         (Variant::CompareAndSet, 20.0),
         (Variant::Leader, 2.0),
@@ -127,7 +127,7 @@ fn sends_acked_during_outage(run: &Run) -> usize {
 
 /// The killed node restarts almost immediately, so that clients keep using the logs that it leads.
 #[test]
-fn leader_strategy_loses_logs_on_kill() {
+fn leader_strategy_loses_logs_when_a_node_is_killed() {
     for_seeds(1, |seed| {
         let errors = errors(&run_with_kill(seed, Variant::Leader, ms(100)));
         // Acknowledged messages are gone, or their offsets were reused.
@@ -141,7 +141,7 @@ fn leader_strategy_loses_logs_on_kill() {
 
 /// The `Copies` strategy replicates each message to all nodes before it acknowledges the send.
 #[test]
-fn copies_strategy_keeps_logs_but_blocks_sends_during_outage() {
+fn copies_strategy_loses_nothing_but_cannot_send_during_an_outage() {
     for_seeds(1, |seed| {
         run_with_kill(seed, Variant::Copies, ms(100)).assert_valid();
         let run = run_with_kill(seed, Variant::Copies, secs(4));

@@ -78,9 +78,9 @@ impl Lease {
         }
         let id = NodeId::from(cx.id());
         let term = persistent.current_term;
-        let vote = (term, persistent.voted_for.map(NodeId::from));
+        let term_and_vote = (term, persistent.voted_for.map(NodeId::from));
         let seed = cx.rng().random();
-        let elector = Elector::new(id, cx.nodes(), timing, seed, vote, clock.now());
+        let elector = Elector::new(id, cx.nodes(), timing, seed, term_and_vote, clock.now());
         // The write-ahead log stores one admission state per Raft group. This node uses only group 0.
         let admission = elector.admission(wal.admission_state(0).cloned(), seed);
         Ok(Self {
@@ -123,7 +123,7 @@ impl Lease {
         }
     }
 
-    fn show(&self, cx: &Context) {
+    fn report_state(&self, cx: &Context) {
         let elector = self.elector.borrow();
         let leader = elector.leader(self.clock.now());
         crate::show(cx, leader, elector.term(), elector.is_candidate());
@@ -152,7 +152,7 @@ impl Lease {
                 };
                 cx.send(&to, &Outgoing::Lease(envelope));
             }
-            self.show(cx);
+            self.report_state(cx);
             let deadline = self.deadline();
             tokio::select! {
                 biased;

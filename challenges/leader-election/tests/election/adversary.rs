@@ -10,7 +10,7 @@ use crate::cluster::{Strategy, analysis};
 use crate::swarm::{run, swarm};
 
 #[test]
-fn lease_strategy_has_no_split_brain_despite_kills() {
+fn lease_strategy_has_no_split_brain_even_if_nodes_are_killed() {
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
         let run = run(config, Strategy::Lease);
         run.assert_safe();

@@ -153,7 +153,7 @@ impl LeaderNemesis {
     /// senders that are blocked for it.
     fn isolate(&mut self, node: usize, cx: &mut FaultContext<'_>) -> Value {
         let all_nodes = 0..cx.nodes.len();
-        let senders = |receiver: usize| {
+        let senders_to_block = |receiver: usize| {
             if receiver == node {
                 all_nodes.clone().filter(|&other| other != node).collect()
             } else {
@@ -162,7 +162,7 @@ impl LeaderNemesis {
         };
         let blocked_senders: Vec<(usize, Vec<usize>)> = all_nodes
             .clone()
-            .map(|receiver| (receiver, senders(receiver)))
+            .map(|receiver| (receiver, senders_to_block(receiver)))
             .collect();
         let endpoint = |&node: &usize| EndpointId(node as u32);
         let links = blocked_senders

@@ -29,9 +29,9 @@ fn fault_free_cluster_meets_message_rate_target() {
 fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
     let seeds = 0..3;
     let messages = seeds.clone().map(|seed| {
-        let (simulation, claim) = cluster(seed.into(), strategy, node_count);
+        let (simulation, latest_claim) = cluster(seed.into(), strategy, node_count);
         let killed_at = secs(5);
-        let kill = LeaderNemesis::new(LeaderFault::Kill, &claim).between(killed_at, secs(8));
+        let kill = LeaderNemesis::new(LeaderFault::Kill, &latest_claim).between(killed_at, secs(8));
         let load = load(node_count)
             .rate(50.0)
             .time_limit(secs(8))
@@ -47,10 +47,11 @@ fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
 /// traffic, and do not count. The exception is the new leader's first renewal to each node, which announces that
 /// leader.
 fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
-    let origin = run.journal().origin();
+    let history_start = run.journal().origin();
     let events = run.journal().events().iter();
     let sends = events.filter(|event| {
-        event.kind == EventKind::Send && (origin + from..origin + to).contains(&event.time)
+        event.kind == EventKind::Send
+            && (history_start + from..history_start + to).contains(&event.time)
     });
     let mut renewals = Vec::new();
     let mut message_count = 0;
@@ -93,11 +94,11 @@ fn election_cost_is_quadratic_for_bully_and_linear_for_lease() {
 }
 
 /// Returns the failover times from a few runs of one strategy, in ascending order.
-fn failovers(strategy: Strategy) -> Vec<Duration> {
+fn failover_times(strategy: Strategy) -> Vec<Duration> {
     let mut failovers = Vec::new();
     for seed in 0..5 {
-        let (simulation, claim) = cluster(seed.into(), strategy, 5);
-        let kill = LeaderNemesis::new(LeaderFault::Kill, &claim).every(secs(3));
+        let (simulation, latest_claim) = cluster(seed.into(), strategy, 5);
+        let kill = LeaderNemesis::new(LeaderFault::Kill, &latest_claim).every(secs(3));
         let run = simulation.nemesis(kill).run(load(5).time_limit(secs(40)));
         failovers.extend(analysis(&run).failovers());
     }
@@ -108,7 +109,7 @@ fn failovers(strategy: Strategy) -> Vec<Duration> {
 #[test]
 fn lease_failover_time_is_comparable_to_bully() {
     let median = |failovers: &[Duration]| failovers[failovers.len() / 2];
-    let [lease_failovers, bully_failovers] = [Strategy::Lease, Strategy::Bully].map(failovers);
+    let [lease_failovers, bully_failovers] = [Strategy::Lease, Strategy::Bully].map(failover_times);
     eprintln!(
         "lease {:?} {:?}, bully {:?} {:?}",
         median(&lease_failovers),

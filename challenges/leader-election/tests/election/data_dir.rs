@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::support::data_dir::{DataDir, assert_second_process_exits};
 
-fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let timing = Timing::of_lease(Duration::from_secs(1));
     Ok(AnyNode::new(LeaderElection::lease(
         cx,
@@ -23,7 +23,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 /// the first start reports term 2 and the second start reports term 3.
 #[test]
 fn corruption_never_causes_term_reuse() {
-    let dir = DataDir::from_earlier_release(node);
+    let dir = DataDir::from_earlier_release(make_node);
     let leader_request = [json!({"type": "leader"})];
     assert_eq!(
         dir.run_requests(&leader_request)

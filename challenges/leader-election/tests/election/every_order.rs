@@ -18,6 +18,7 @@ fn no_schedule_causes_split_brain() {
             disks: Disks::default(),
             ..LeaseOptions::default()
         };
+        // `LatestClaim` records which node most recently claimed to be the leader. This test does not read it.
         let make_node = node_factory(Strategy::Lease, options, &LatestClaim::default());
         let load = Load::of(workload::LeaderElection)
             .client(0, ["leader \"n0\""])

@@ -40,7 +40,7 @@ fn cluster_recovers_from_outages_within_time_bounds() {
 }
 
 #[test]
-fn cluster_survives_disk_loss_on_each_node() {
+fn cluster_survives_disk_loss_on_one_node_after_another() {
     assert_survives_rolling_disk_loss(node, load);
 }
 

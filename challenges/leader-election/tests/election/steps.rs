@@ -17,9 +17,9 @@ const UNSAFE_STRATEGIES: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, 
 fn causes_split_brain(strategy: Strategy, fault: LeaderFault) -> bool {
     (0..5).any(|seed| {
         // `latest_claim` tracks which node last claimed to be the leader, so that the nemesis can target that node.
-        let (simulation, claim) = cluster(seed.into(), strategy, 3);
+        let (simulation, latest_claim) = cluster(seed.into(), strategy, 3);
         let run = simulation
-            .nemesis(LeaderNemesis::new(fault, &claim).between(secs(2), secs(5)))
+            .nemesis(LeaderNemesis::new(fault, &latest_claim).between(secs(2), secs(5)))
             .run(
                 load(3)
                     .rate(30.0)
@@ -50,8 +50,8 @@ fn fault_free_cluster_agrees_on_one_leader() {
 #[test]
 fn crashed_leader_is_replaced() {
     for strategy in UNSAFE_STRATEGIES {
-        let (simulation, claim) = cluster(1.into(), strategy, 5);
-        let kill = LeaderNemesis::new(LeaderFault::Kill, &claim).between(secs(5), secs(10));
+        let (simulation, latest_claim) = cluster(1.into(), strategy, 5);
+        let kill = LeaderNemesis::new(LeaderFault::Kill, &latest_claim).between(secs(5), secs(10));
         let run = simulation.nemesis(kill).run(load(5));
         run.assert_valid();
         assert!(!analysis(&run).failovers().is_empty());

@@ -47,7 +47,8 @@ fn random_faults_do_not_cause_split_brain() {
     swarm().for_each(10, |config| {
         let run = run(config, Strategy::Lease);
         run.assert_valid();
-        assert_eq!(analysis(&run).split_brain(), ms(0));
+        let time_with_two_leaders = analysis(&run).split_brain();
+        assert_eq!(time_with_two_leaders, ms(0));
     });
 }
 

@@ -37,18 +37,18 @@ impl Watched {
     }
 
     /// Runs `task`, and calls `after_poll` each time the task has been polled.
-    async fn run_and_inspect<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
+    async fn run_with_reports<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
         let mut task = pin!(task);
         poll_fn(|task_cx| {
             let poll = task.as_mut().poll(task_cx);
-            self.inspect(cx);
+            self.after_poll(cx);
             poll
         })
         .await
     }
 
     /// Reports the server's state. If the bug is enabled, a leader first commits whatever a quorum has stored.
-    fn inspect(&self, cx: &Context) {
+    fn after_poll(&self, cx: &Context) {
         let mut server = self.raft.server.borrow_mut();
         if self.skips_term_check && server.role == Role::Leader {
             let index = server.quorum_index(cx);
@@ -73,12 +73,12 @@ impl Node for Watched {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        self.run_and_inspect(self.raft.handle(request, cx), cx)
+        self.run_with_reports(self.raft.handle(request, cx), cx)
             .await
     }
 
     async fn background(&self, cx: &Context) {
-        self.run_and_inspect(self.raft.background(cx), cx).await;
+        self.run_with_reports(self.raft.background(cx), cx).await;
     }
 }
 

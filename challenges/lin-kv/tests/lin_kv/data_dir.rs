@@ -8,14 +8,14 @@ use serde_json::json;
 use crate::cluster::options;
 use crate::support::data_dir::{DataDir, assert_second_process_exits};
 
-fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Strategy::Raft.node(cx, || Ok(disk), options())
 }
 
 /// After each possible corruption, the node must either return the written values or refuse to start.
 #[test]
-fn corruption_never_loses_acknowledged_writes() {
-    let dir = DataDir::empty(node);
+fn corruption_never_silently_loses_acknowledged_writes() {
+    let dir = DataDir::empty(make_node);
     let writes = [1, 2].map(|key| json!({"type": "write", "key": key, "value": 10 * key}));
     dir.run_requests(&writes).expect("a new directory");
     let reads = [1, 2].map(|key| json!({"type": "read", "key": key}));
@@ -27,7 +27,7 @@ fn corruption_never_loses_acknowledged_writes() {
 /// snapshot. Once the current release has opened the directory, corruption must be detected there too.
 #[test]
 fn legacy_directory_opens_and_gains_corruption_detection() {
-    let dir = DataDir::from_earlier_release(node);
+    let dir = DataDir::from_earlier_release(make_node);
     let reads = [json!({"type": "read", "key": 1})];
     assert_eq!(
         dir.run_requests(&reads).expect("it opens")[0]["value"],

@@ -99,8 +99,8 @@ fn lost_duplicated_and_delayed_messages_are_tolerated() {
 fn clock_skew_has_no_effect() {
     for_each_seed(|seed| {
         let run = run_with_faults(seed, 3, vec![ClockSkew::up_to_ms(5_000).every(secs(2))]);
-        let bumps = run.history().iter().filter(|op| op.f == "bump-clock");
-        assert!(bumps.count() > 0, "the clocks were never set");
+        let clock_changes = run.history().iter().filter(|op| op.f == "bump-clock");
+        assert!(clock_changes.count() > 0, "the clocks were never set");
         assert_eq!(answered_fraction(&run, secs(1)), 1.0);
     });
 }
@@ -108,7 +108,7 @@ fn clock_skew_has_no_effect() {
 /// Injects all faults at once. The nodes compact their logs so often that a lagging node needs a snapshot to catch up.
 #[test]
 fn combined_faults_preserve_linearizability() {
-    let total = for_each_seed(|seed| {
+    let totals = for_each_seed(|seed| {
         let disks = Disks::new(SYNC_TIME);
         let mut options = options();
         options.log_bytes_min = 10_000;
@@ -130,14 +130,19 @@ fn combined_faults_preserve_linearizability() {
     });
     // Every kind of fault must have had an effect in some run. Skip this check if there were only a few runs, because
     // one kind may then have had no effect by chance.
-    if total.runs >= 5 {
-        let network_faults = [total.dropped, total.lost, total.duplicated, total.delayed];
+    if totals.runs >= 5 {
+        let network_faults = [
+            totals.dropped,
+            totals.lost,
+            totals.duplicated,
+            totals.delayed,
+        ];
         let counts = network_faults
             .into_iter()
-            .chain([total.kills, total.pauses]);
+            .chain([totals.kills, totals.pauses]);
         assert!(
             counts.min() > Some(0),
-            "a fault never had an effect: {total}"
+            "a fault never had an effect: {totals}"
         );
     }
 }
@@ -161,7 +166,8 @@ fn isolated_node_returns_definite_errors_before_client_timeout() {
         let cut_detected_at = cut_at + REQUEST_TIMEOUT;
         let mut refused_count = 0;
         for (invocation, completion) in operations(&run) {
-            if node_of(invocation, 3) == 2 && invocation.time > cut_detected_at {
+            let is_on_isolated_node = node_of(invocation, 3) == 2;
+            if is_on_isolated_node && invocation.time > cut_detected_at {
                 assert_eq!(completion.kind, Kind::Fail, "{completion:?}");
                 let latency = completion.time - invocation.time;
                 assert!(latency < secs(1), "{completion:?}");

@@ -16,30 +16,30 @@ use crate::cluster::{
 fn fault_free_latency_and_message_count_stay_within_bounds() {
     // Allow for four disk syncs. The leader and a follower each sync once, and each may first have to wait for its
     // previous sync to finish.
-    let slack = 4 * SYNC_TIME;
+    let sync_allowance = 4 * SYNC_TIME;
     // With three nodes, the leader and one follower form a quorum, which saves a round trip.
-    for (node_count, round_trips, messages_per_op) in [(3, 1, 4.0), (5, 2, 8.0)] {
+    for (node_count, round_trips, max_messages_per_op) in [(3, 1, 4.0), (5, 2, 8.0)] {
         for_each_seed(|seed| {
             let run = run_with_faults(seed, node_count, vec![]);
             print_metrics(&format!("{node_count} nodes"), &run);
             // Ignore operations before `MAX_RECOVERY_TIME`, because the cluster starts without a leader.
             assert_eq!(answered_fraction(&run, MAX_RECOVERY_TIME), 1.0);
-            assert!(run.messages_per_op() < messages_per_op);
+            assert!(run.messages_per_op() < max_messages_per_op);
             for f in ["read", "write", "cas"] {
                 let latencies = latencies(&run, f, MAX_RECOVERY_TIME, |_| true);
                 let latency_at =
                     |quantile: f64| latencies[(latencies.len() as f64 * quantile) as usize];
-                let expected = 2 * round_trips * LATENCY + slack;
+                let expected_latency = 2 * round_trips * LATENCY + sync_allowance;
                 // The test harness delivers messages to a node one at a time. A client's request may therefore wait up
                 // to `LATENCY` behind a message from another node.
                 assert!(
-                    latency_at(0.5) <= expected + LATENCY,
+                    latency_at(0.5) <= expected_latency + LATENCY,
                     "{f}: {:?}",
                     latency_at(0.5)
                 );
                 // At the 99th percentile, a request may also wait for another operation that is in progress.
                 assert!(
-                    latency_at(0.99) <= 2 * expected + LATENCY,
+                    latency_at(0.99) <= 2 * expected_latency + LATENCY,
                     "{f}: {:?}",
                     latency_at(0.99)
                 );

@@ -10,7 +10,7 @@ use eddy_bench::time_limit::TimeLimit;
 /// Index 0 holds the reply to `init`.
 ///
 /// Each request is a JSON object without its enclosing braces. `EDDY_DATA_DIR` is set only if `data_dir` is `Some`.
-fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
+fn run(data_dir: Option<&Path>, requests: &[&str]) -> Vec<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lin-kv"));
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     command.stderr(Stdio::null()).env_remove("EDDY_DATA_DIR");
@@ -22,19 +22,20 @@ fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
     }
     let mut node = command.spawn().expect("the binary starts");
     // This guard kills the process if it hangs.
-    let _limit = TimeLimit::of(&node);
+    let _time_limit = TimeLimit::of(&node);
     let mut input = node.stdin.take().expect("its input is a pipe");
     let mut output = BufReader::new(node.stdout.take().expect("its output is a pipe")).lines();
     let init = r#""type":"init","node_id":"n1","node_ids":["n1"]"#;
     let mut replies = Vec::new();
-    for (msg_id, body) in [init].iter().chain(bodies).enumerate() {
+    for (msg_id, body) in [init].iter().chain(requests).enumerate() {
         let body = format!(r#"{{"msg_id":{msg_id},{body}}}"#);
-        writeln!(input, r#"{{"src":"c1","dest":"n1","body":{body}}}"#).expect("the node reads");
+        writeln!(input, r#"{{"src":"c1","dest":"n1","body":{body}}}"#)
+            .expect("the node reads its input");
         let reply = output.next().expect("the node answers");
-        replies.push(reply.expect("in UTF-8"));
+        replies.push(reply.expect("the reply is UTF-8"));
     }
     drop(input);
-    assert!(node.wait().expect("the node ends").success());
+    assert!(node.wait().expect("the node exits").success());
     replies
 }
 

@@ -42,12 +42,12 @@ const MAJORITY_CRASH: &str = r#"
     {"at": 9, "do": "request", "node": "n0", "body": {"type": "read", "key": "x"}}
 "#;
 
-fn run(strategy: Strategy, seed: Seed, latency: Duration, commands: &str) -> Run {
+fn run(strategy: Strategy, seed: Seed, latency: Duration, schedule: &str) -> Run {
     let disks = Disks::new(SYNC_TIME);
     let names = ["n0", "n1", "n2"].map(str::to_owned);
     Simulation::new(seed)
         .latency(Latency::constant(latency))
-        .commands(Schedule::parse(commands, &names).expect("the schedule is valid"))
+        .commands(Schedule::parse(schedule, &names).expect("the schedule is valid"))
         .nodes(names.len(), move |cx: &Context| {
             let disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
             strategy.node(cx, disk, options())
@@ -68,10 +68,10 @@ fn answered_fraction(run: &Run, from: Duration, to: Duration) -> f64 {
     let selected = operations(run).filter(|(invocation, _)| {
         (from..to).contains(&invocation.time) && node_of(invocation, 3) > 0
     });
-    let answers: Vec<bool> = selected
+    let answered_flags: Vec<bool> = selected
         .map(|(_, completion)| is_answered(completion))
         .collect();
-    answers.iter().filter(|answer| **answer).count() as f64 / answers.len() as f64
+    answered_flags.iter().filter(|flag| **flag).count() as f64 / answered_flags.len() as f64
 }
 
 #[test]
@@ -105,8 +105,8 @@ fn successor_strategy_survives_a_crash_but_not_a_partition() {
 fn majority_and_simple_strategies_survive_a_crash_and_a_partition() {
     for strategy in [Strategy::Majority, Strategy::Simple] {
         for_seeds(1, |seed| {
-            for commands in [CRASH, PARTITION] {
-                let run = run(strategy, seed, LATENCY, commands);
+            for schedule in [CRASH, PARTITION] {
+                let run = run(strategy, seed, LATENCY, schedule);
                 run.assert_valid();
                 let fraction_during_fault = answered_fraction(&run, secs(5), secs(7));
                 assert!(

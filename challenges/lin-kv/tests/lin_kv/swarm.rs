@@ -28,8 +28,8 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         options.log_bytes_min, options.raft.message_bytes_max
     );
     let make_node = move |cx: &Context| {
-        let disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
-        strategy.node(cx, disk, options.clone())
+        let open_disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
+        strategy.node(cx, open_disk, options.clone())
     };
     let simulation = config
         .simulation()

@@ -85,7 +85,7 @@ impl<R: Replicas> ShopNode<R> {
         request: ShardRequest,
         deadline: Instant,
     ) -> Result<ShardReply> {
-        let (mut is_definite, mut should_retry_immediately) = (true, false);
+        let (mut are_all_errors_definite, mut should_retry_immediately) = (true, false);
         for attempt in 0.. {
             let node = self.presumed_leader(cx, shard, attempt);
             let leader = match self.call_once(cx, &node, shard, &request, deadline).await {
@@ -95,7 +95,7 @@ impl<R: Replicas> ShopNode<R> {
                     return Ok(reply);
                 }
                 Err(e) => {
-                    is_definite &= e.is_definite();
+                    are_all_errors_definite &= e.is_definite();
                     self.replicas().suspect_leader(shard);
                     None
                 }
@@ -111,7 +111,7 @@ impl<R: Replicas> ShopNode<R> {
                 break;
             }
         }
-        Err(if is_definite {
+        Err(if are_all_errors_definite {
             Error::temporarily_unavailable("the shard has no leader; nothing was done")
         } else {
             Error::timeout("the shard has not answered in time")
@@ -236,11 +236,13 @@ impl<R: Replicas> ShopNode<R> {
         deadline: Instant,
     ) -> Result<()> {
         let find_open_order = |shard: &Shard| {
-            let form = shard.open_order(order);
-            form.filter(|form| form.home == home).cloned()
+            let order_form = shard.open_order(order);
+            order_form
+                .filter(|order_form| order_form.home == home)
+                .cloned()
         };
-        if let Some(form) = self.replicas().view(home, find_open_order).flatten() {
-            self.run_all_phases(cx, &form, deadline).await?;
+        if let Some(order_form) = self.replicas().view(home, find_open_order).flatten() {
+            self.run_all_phases(cx, &order_form, deadline).await?;
             if self
                 .replicas()
                 .view(home, find_open_order)

@@ -164,20 +164,20 @@ impl<R: Replicas> ShopNode<R> {
         commands: Vec<(ShardId, Command)>,
         deadline: Instant,
     ) -> Result<Vec<Output>> {
-        let mut outcomes = Vec::new();
+        let mut receivers = Vec::new();
         for (shard, command) in commands {
-            let (sender, outcome) = oneshot::channel();
+            let (sender, receiver) = oneshot::channel();
             let node = self.clone();
             cx.spawn_with(async move |cx| {
                 let output = node.execute(&cx, shard, command, deadline).await;
                 // Sending fails only if the caller was canceled, and then nobody needs the result.
                 let _ = sender.send(output);
             });
-            outcomes.push(outcome);
+            receivers.push(receiver);
         }
         let (mut outputs, mut errors) = (Vec::new(), Vec::new());
-        for outcome in outcomes {
-            match outcome.await {
+        for receiver in receivers {
+            match receiver.await {
                 Ok(Ok(output)) => outputs.push(output),
                 Ok(Err(e)) => errors.push(e),
                 Err(_) => errors.push(Error::crash("the node is stopping")),

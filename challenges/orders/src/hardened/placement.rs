@@ -73,7 +73,7 @@ impl Placement {
         let mut rankings = self.initial_replicas();
         for ranking in rankings.values_mut() {
             let others = self.nodes.iter().filter(|node| !ranking.contains(node));
-            let others: Ranking = others.cloned().collect();
+            let others: Vec<NodeId> = others.cloned().collect();
             ranking.extend(others);
         }
         rankings
@@ -88,7 +88,7 @@ impl Placement {
         let joined = joined
             .iter()
             .filter(|node| !self.initial_nodes().contains(node));
-        let members: Ranking = self.initial_nodes().iter().chain(joined).cloned().collect();
+        let members: Vec<NodeId> = self.initial_nodes().iter().chain(joined).cloned().collect();
         let ring = Ring::new(&members);
         let ranking = |shard| {
             let owners = ring.owners(&format!("shard{shard}"), members.len());
@@ -140,9 +140,9 @@ mod tests {
         let placement = Placement::new(SHARDS, &nodes, 3);
         for joined_count in 1..=3 {
             let joined = &nodes[5..5 + joined_count];
-            let (new_node, before) = joined.split_last().expect("a node joins");
+            let (new_node, previously_joined) = joined.split_last().expect("a node joins");
             let (before, after) = (
-                replica_sets(&placement, before),
+                replica_sets(&placement, previously_joined),
                 replica_sets(&placement, joined),
             );
             let mut moved_count = 0;

@@ -55,7 +55,7 @@ type AckedLengths = Rc<RefCell<BTreeMap<NodeId, usize>>>;
 impl Registration {
     pub(crate) fn new(cx: &Context, placement: &Placement, options: &Options) -> Self {
         // The spares join one at a time, `join_interval` apart.
-        let delay = |spare: usize| options.join_interval * (spare as u32 + 1);
+        let delay = |spare_index: usize| options.join_interval * (spare_index as u32 + 1);
         Self {
             has_spares: placement.has_spares(),
             delay: placement.spare_index(cx.id()).map(delay),
@@ -70,8 +70,8 @@ impl ShopNode<Groups> {
         if !registration.has_spares {
             return;
         }
-        let joined = self.retry_until_ok(cx, || ShardRequest::Joined).await;
-        if let ShardReply::Joined(joined) = joined {
+        let reply = self.retry_until_ok(cx, || ShardRequest::Joined).await;
+        if let ShardReply::Joined(joined) = reply {
             self.receive_joined(JoinedMessage { joined });
         }
         if let Some(delay) = registration.delay {
@@ -119,8 +119,8 @@ impl ShopNode<Groups> {
             acked_lengths.borrow_mut().clear();
             return;
         }
-        let joined = |shard: &Shard| shard.joined().to_vec();
-        let joined = self.replicas().view(CONFIGURATION_SHARD, joined);
+        let read_joined = |shard: &Shard| shard.joined().to_vec();
+        let joined = self.replicas().view(CONFIGURATION_SHARD, read_joined);
         let joined = joined.unwrap_or_default();
         let count = joined.len();
         if count == 0 {

@@ -75,24 +75,24 @@ mod tests {
 
     const KEYS: u32 = 20_000;
 
-    fn ring(members: u32) -> Ring {
-        Ring::new((0..members).map(|member| format!("n{member}")))
+    fn ring(member_count: u32) -> Ring {
+        Ring::new((0..member_count).map(|member| format!("n{member}")))
     }
 
     #[test]
     fn keys_move_only_to_the_new_member() {
-        for members in [3, 5, 8] {
-            let (before, after) = (ring(members), ring(members + 1));
+        for member_count in [3, 5, 8] {
+            let (before, after) = (ring(member_count), ring(member_count + 1));
             let mut moved_count = 0;
             for key in (0..KEYS).map(|key| format!("key{key}")) {
                 let owner = after.owner(&key);
                 if owner != before.owner(&key) {
-                    assert_eq!(owner, members, "a key moved between old members");
+                    assert_eq!(owner, member_count, "a key moved between old members");
                     moved_count += 1;
                 }
             }
-            // The new member should take about `1 / (members + 1)` of the keys. Allow 50% more.
-            assert!(f64::from(moved_count) <= 1.5 / f64::from(members + 1) * f64::from(KEYS));
+            // The new member should take about `1 / (member_count + 1)` of the keys. Allow 50% more.
+            assert!(f64::from(moved_count) <= 1.5 / f64::from(member_count + 1) * f64::from(KEYS));
         }
     }
 
@@ -111,13 +111,16 @@ mod tests {
     #[test]
     fn five_members_are_balanced_within_15_percent() {
         let ring = ring(5);
-        let mut shares = [0_u32; 5];
+        let mut key_counts = [0_u32; 5];
         for key in 0..KEYS {
-            shares[ring.owner(&format!("key{key}")) as usize] += 1;
+            key_counts[ring.owner(&format!("key{key}")) as usize] += 1;
         }
         let mean = f64::from(KEYS) / 5.0;
-        for share in shares {
-            assert!((f64::from(share) / mean - 1.0).abs() <= 0.15, "{shares:?}");
+        for key_count in key_counts {
+            assert!(
+                (f64::from(key_count) / mean - 1.0).abs() <= 0.15,
+                "{key_counts:?}"
+            );
         }
     }
 }

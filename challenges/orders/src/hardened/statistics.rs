@@ -126,7 +126,8 @@ impl<R: Replicas> ShopNode<R> {
     /// Returns the shards that this node leads, and clears the acknowledgements for all other shards.
     fn led_shards(&self, cx: &Context) -> Vec<ShardId> {
         let mut led_shards = Vec::new();
-        for shard in self.contacts().keys() {
+        let all_shards = self.contacts().keys();
+        for shard in all_shards {
             let leader = self.replicas().leader(cx, *shard);
             if leader.is_some_and(|leader| *leader == *cx.id()) {
                 led_shards.push(*shard);
@@ -143,13 +144,16 @@ impl<R: Replicas> ShopNode<R> {
         let mut sales_by_shard = Vec::new();
         let has_replica = |shard: ShardId| self.replicas().members(shard).contains(peer);
         for shard in led_shards.iter().filter(|shard| !has_replica(**shard)) {
-            let sales = |shard: &Shard| {
+            let collect_sales = |shard: &Shard| {
                 let products = shard.products();
                 products
                     .map(|(name, product)| (name.clone(), product.into()))
                     .collect()
             };
-            let sales: SalesByProduct = self.replicas().view(*shard, sales).unwrap_or_default();
+            let sales: SalesByProduct = self
+                .replicas()
+                .view(*shard, collect_sales)
+                .unwrap_or_default();
             let unacknowledged = self.statistics().unacknowledged_by(peer, *shard, sales);
             if !unacknowledged.is_empty() {
                 sales_by_shard.push((*shard, unacknowledged));

@@ -11,25 +11,25 @@ use crate::swarm::{has_sold_nothing, run, swarm};
 ///
 /// A severe attack can block all orders. A run that sells nothing is *vacuous*: the checker has nothing to check, and
 /// the run passes.
-fn assert_step_survives(swarm: Swarm, step: Strategy) {
+fn assert_strategy_survives(swarm: Swarm, strategy: Strategy) {
     assert_survives_unless_vacuous(swarm, Traffic::BetweenNodes, has_sold_nothing, |config| {
-        run(config, step)
+        run(config, strategy)
     });
 }
 
 #[test]
 fn sharded_strategy_survives_adversary_with_kills() {
-    assert_step_survives(swarm(), Strategy::Sharded);
+    assert_strategy_survives(swarm(), Strategy::Sharded);
 }
 
 #[test]
 fn one_log_strategy_survives_adversary_with_kills() {
-    assert_step_survives(swarm(), Strategy::OneLog);
+    assert_strategy_survives(swarm(), Strategy::OneLog);
 }
 
 #[test]
 fn one_node_strategy_survives_adversary_without_kills() {
-    assert_step_survives(swarm().without(&[FaultKind::Kill]), Strategy::OneNode);
+    assert_strategy_survives(swarm().without(&[FaultKind::Kill]), Strategy::OneNode);
 }
 
 /// In the bully strategy, the node with the highest ID becomes the primary.

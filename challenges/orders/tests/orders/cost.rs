@@ -136,8 +136,8 @@ fn idle_message_count(shards: u32) -> usize {
     run.assert_valid();
     let origin = run.journal().origin();
     let send_events = run.journal().events().iter().filter(|event| {
-        let at = event.time.saturating_sub(origin);
-        event.kind == EventKind::Send && secs(9) < at && at < secs(14)
+        let elapsed = event.time.saturating_sub(origin);
+        event.kind == EventKind::Send && secs(9) < elapsed && elapsed < secs(14)
     });
     send_events.count()
 }

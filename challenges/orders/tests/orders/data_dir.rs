@@ -19,11 +19,16 @@ fn single_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
         shards: 1,
         ..Options::default()
     };
-    let files = Directory::new(disk.dir());
-    Ok(AnyNode::new(Orders::sharded(cx, disk, files, &options)?))
+    let archive_dir = Directory::new(disk.dir());
+    Ok(AnyNode::new(Orders::sharded(
+        cx,
+        disk,
+        archive_dir,
+        &options,
+    )?))
 }
 
-fn read_requests() -> [Value; 2] {
+fn status_and_stock_requests() -> [Value; 2] {
     [
         json!({"type": "status", "order": "o1"}),
         json!({"type": "stock", "product": "p"}),
@@ -33,19 +38,19 @@ fn read_requests() -> [Value; 2] {
 /// `assert_no_silent_data_loss` corrupts the directory in many ways, one at a time. Each time, the node must either
 /// give the correct replies or refuse to start. The method returns the correct replies.
 #[test]
-fn corrupt_legacy_directory_loses_no_orders() {
+fn corruption_of_legacy_directory_causes_no_silent_data_loss() {
     let replies = DataDir::from_earlier_release(single_shard_node)
-        .assert_no_silent_data_loss(&read_requests());
+        .assert_no_silent_data_loss(&status_and_stock_requests());
     assert_eq!(replies[0]["status"], "accepted");
     assert_eq!(replies[1]["stock"], 9);
 }
 
 #[test]
-fn corruption_loses_no_post_snapshot_writes() {
+fn corruption_does_not_silently_lose_writes_after_the_snapshot() {
     let dir = DataDir::from_earlier_release(single_shard_node);
     let restock = json!({"type": "restock", "restock": "r2", "product": "p", "quantity": 5});
     dir.run_requests(&[restock]).expect("the node starts");
-    let replies = dir.assert_no_silent_data_loss(&read_requests());
+    let replies = dir.assert_no_silent_data_loss(&status_and_stock_requests());
     assert_eq!(replies[0]["status"], "accepted");
     // The fixture has 9 items in stock, and the restock added 5.
     assert_eq!(replies[1]["stock"], 14);
@@ -73,8 +78,8 @@ fn crash_leftovers_are_removed_only_if_the_node_starts() {
     // Without that damage, the node starts and removes the half-written file.
     dir.set_files(&files_after_crash);
     let replies = dir
-        .run_requests(&read_requests())
-        .expect("a crash is not damage");
+        .run_requests(&status_and_stock_requests())
+        .expect("the node starts after a crash");
     assert_eq!(replies[0]["status"], "accepted");
     assert!(!dir.files().contains_key("archive-99"));
 }
@@ -85,11 +90,11 @@ fn second_process_exits_if_directory_is_locked() {
 }
 
 fn eight_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
-    let files = Directory::new(disk.dir());
+    let archive_dir = Directory::new(disk.dir());
     Ok(AnyNode::new(Orders::sharded(
         cx,
         disk,
-        files,
+        archive_dir,
         &Options::default(),
     )?))
 }

@@ -52,21 +52,21 @@ struct OperationStats {
 }
 
 impl OperationStats {
-    /// Computes the statistics for the operations invoked at or after `from`. Ignores all operations on the nodes that
-    /// `kills` lists.
-    fn at_live_nodes(run: &Run, killed_nodes: &[(usize, Duration)], from: Duration) -> Self {
-        let killed_nodes = killed_nodes
+    /// Computes the statistics for the operations invoked at or after `from`. Ignores all operations on the nodes
+    /// listed in `kills`.
+    fn on_surviving_nodes(run: &Run, kills: &[(usize, Duration)], from: Duration) -> Self {
+        let killed_nodes: Vec<Value> = kills
             .iter()
-            .map(|(node, _)| Value::from(format!("n{node}")));
-        let killed_nodes: Vec<Value> = killed_nodes.collect();
+            .map(|(node, _)| Value::from(format!("n{node}")))
+            .collect();
         let mut stats = Self::default();
         for (invocation, completion) in run.history().pairs() {
-            let is_live = invocation
+            let is_on_surviving_node = invocation
                 .value
                 .get("node")
                 .is_some_and(|node| !killed_nodes.contains(node));
             let is_in_window = invocation.time >= from;
-            if invocation.is_final() || !is_live || !is_in_window {
+            if invocation.is_final() || !is_on_surviving_node || !is_in_window {
                 continue;
             }
             stats.total += 1;
@@ -85,7 +85,7 @@ fn successively_killed_nodes_are_replaced() {
         let run = run(seed, Some(secs(2)));
         run.assert_valid();
         assert_eq!(run.kills(), KILLS.len());
-        let stats = OperationStats::at_live_nodes(&run, &KILLS, Duration::ZERO);
+        let stats = OperationStats::on_surviving_nodes(&run, &KILLS, Duration::ZERO);
         eprintln!("{stats:?}");
         assert!(stats.total > 500, "{stats:?}");
         assert!(
@@ -102,7 +102,7 @@ fn successively_killed_nodes_are_replaced() {
 fn second_failure_makes_shards_unavailable_without_replacement() {
     let run = run(eddy_bench::seed::Seed(1), None);
     run.assert_safe();
-    let stats = OperationStats::at_live_nodes(&run, &KILLS, KILLS[1].1 + secs(3));
+    let stats = OperationStats::on_surviving_nodes(&run, &KILLS, KILLS[1].1 + secs(3));
     eprintln!("{stats:?}");
     assert!(
         (stats.succeeded as f64) < 0.95 * stats.total as f64,
@@ -131,11 +131,11 @@ fn replaced_node_replies_correctly_after_reconnecting() {
 /// Returns the number of nodes that hold a replica between `from` and `to`. A node counts if it sends `append_entries`
 /// messages or replies in that period.
 fn replica_node_count(run: &Run, from: Duration, to: Duration) -> usize {
-    let origin = run.journal().origin();
+    let run_start = run.journal().origin();
     let replication_events = run.journal().events().iter().filter(|event| {
-        let at = event.time.saturating_sub(origin);
-        let is_sent = event.kind == EventKind::Send && from <= at && at < to;
-        is_sent && event.message.body.contains("\"append_entries")
+        let elapsed = event.time.saturating_sub(run_start);
+        let is_sent_in_period = event.kind == EventKind::Send && from <= elapsed && elapsed < to;
+        is_sent_in_period && event.message.body.contains("\"append_entries")
     });
     let senders: BTreeSet<usize> = replication_events
         .map(|event| event.message.src.index())
@@ -159,7 +159,7 @@ fn shards_move_to_new_nodes_without_failed_operations() {
             .record_all_messages()
             .run(load().time_limit(secs(18)));
         run.assert_valid();
-        let stats = OperationStats::at_live_nodes(&run, &[], Duration::ZERO);
+        let stats = OperationStats::on_surviving_nodes(&run, &[], Duration::ZERO);
         eprintln!("{stats:?}");
         assert_eq!(stats.succeeded, stats.total);
         assert!(stats.max_latency < ms(1500), "{stats:?}");

@@ -1,6 +1,6 @@
 //! Exhaustive search: explores every *schedule* (sequence of events) of a short run in a small cluster.
 
-use eddy_bench::simulation::explore::{Order, Scope, explore};
+use eddy_bench::simulation::explore::{Order as Schedule, Scope, explore};
 use eddy_bench::simulation::{Load, ms};
 use eddy_bench::workload;
 use orders::Options;
@@ -17,9 +17,9 @@ const RESTOCKS: [&str; 2] = [
     r#"restock {:restock "r1" :product "p1" :quantity 1}"#,
 ];
 
-fn run(schedule: &Order, shards: u32, load: Load) {
+fn run(schedule: &Schedule, shard_count: u32, load: Load) {
     let options = Options {
-        shards,
+        shards: shard_count,
         ..Options::default()
     };
     let nodes = node_factory(Strategy::Sharded, options, Disks::default());

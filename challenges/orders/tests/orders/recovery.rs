@@ -45,6 +45,6 @@ fn cluster_survives_successive_disk_losses() {
 /// Nodes n0 and n1 form a quorum and make progress while n2 is cut off. Then n1 loses its disk, and the partition
 /// changes so that n1 can reach only n2.
 #[test]
-fn disk_loss_in_the_only_quorum_is_safe() {
+fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_disk_loss_during_partition(node, load);
 }

@@ -25,22 +25,22 @@ fn restart_replays_only_post_snapshot_entries() {
         eprintln!("{node}: {shards:?}");
         assert_eq!(shards.len(), 8);
         let sum = |count: fn(&ShardSummary) -> u64| shards.values().map(count).sum::<u64>();
-        let (snapshot_entries, entries_before, entries_after) = (
+        let (covered_entries, covered_entries_in_log, newer_entries) = (
             sum(|summary| summary.snapshot_index),
             sum(|summary| summary.entries_before_snapshot),
             sum(|summary| summary.entries_after_snapshot),
         );
         assert_eq!(
-            entries_before, 0,
+            covered_entries_in_log, 0,
             "{node} would replay entries that its snapshots already cover"
         );
         assert!(
-            snapshot_entries > 100,
-            "the snapshots of {node} cover only {snapshot_entries} entries"
+            covered_entries > 100,
+            "the snapshots of {node} cover only {covered_entries} entries"
         );
         assert!(
-            entries_after < snapshot_entries,
-            "{node} would replay {entries_after} entries, and its snapshots cover only {snapshot_entries}"
+            newer_entries < covered_entries,
+            "{node} would replay {newer_entries} entries, and its snapshots cover only {covered_entries}"
         );
     }
 }

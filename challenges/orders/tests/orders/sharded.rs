@@ -9,7 +9,7 @@ use orders::Options;
 
 use crate::cluster::{Strategy, cluster, load};
 
-fn run(seed: eddy_bench::seed::Seed, faults: impl Fault + 'static) -> Run {
+fn run_with_faults(seed: eddy_bench::seed::Seed, faults: impl Fault + 'static) -> Run {
     let run = cluster(seed, Strategy::Sharded, Options::default())
         .nemesis(faults.every(secs(2)))
         .run(load());
@@ -29,7 +29,7 @@ fn fault_free_cluster_serves_nearly_all_requests() {
 #[test]
 fn partitions_preserve_stock_and_orders() {
     for_seeds(2, |seed| {
-        let run = run(seed, Partition::any());
+        let run = run_with_faults(seed, Partition::any());
         assert!(run.net().dropped > 0, "no message was dropped");
     });
 }
@@ -37,7 +37,7 @@ fn partitions_preserve_stock_and_orders() {
 #[test]
 fn kills_preserve_stock_and_orders() {
     for_seeds(2, |seed| {
-        let run = run(seed, Kill::one());
+        let run = run_with_faults(seed, Kill::one());
         assert!(run.kills() > 0, "no node was killed");
     });
 }
@@ -45,7 +45,7 @@ fn kills_preserve_stock_and_orders() {
 #[test]
 fn pauses_preserve_stock_and_orders() {
     for_seeds(2, |seed| {
-        let run = run(seed, Pause::one());
+        let run = run_with_faults(seed, Pause::one());
         assert!(run.pauses() > 0, "no node was paused");
     });
 }

@@ -46,7 +46,7 @@ fn assert_contains(anomalies: &BTreeSet<String>, kinds: &[&str]) {
 }
 
 #[test]
-fn early_steps_are_valid_without_faults() {
+fn first_four_steps_are_valid_without_faults() {
     for strategy in [
         Strategy::OneNode,
         Strategy::Bully,
@@ -65,18 +65,18 @@ fn one_node_strategy_loses_availability_and_orders_in_a_crash() {
         .nemesis(Kill::of(Target::Node(0)).between(secs(3), secs(7)))
         .run(load());
     let orders = run.history().pairs().filter(|(op, _)| op.f == "order");
-    let outage_orders = orders.filter(|(op, _)| secs(3) < op.time && op.time < secs(6));
+    let orders_during_outage = orders.filter(|(op, _)| secs(3) < op.time && op.time < secs(6));
     let succeeded_during_outage =
         |completion: &Operation| completion.kind == Kind::Ok && completion.time < secs(7);
-    let mut answers =
-        outage_orders.map(|(_, completion)| completion.is_some_and(succeeded_during_outage));
-    assert_eq!(answers.next(), Some(false));
-    assert!(answers.all(|is_answered| !is_answered));
+    let mut success_flags =
+        orders_during_outage.map(|(_, completion)| completion.is_some_and(succeeded_during_outage));
+    assert_eq!(success_flags.next(), Some(false));
+    assert!(success_flags.all(|succeeded| !succeeded));
     assert_contains(&anomalies(&run), &["lost-order"]);
 }
 
 #[test]
-fn bully_oversells_and_loses_payments_in_partitions() {
+fn bully_strategy_oversells_and_loses_payments_in_partitions() {
     let partition = || Partition::halves().every(secs(3));
     let anomalies = anomalies_with_fault(Strategy::Bully, partition);
     assert_contains(
@@ -86,14 +86,14 @@ fn bully_oversells_and_loses_payments_in_partitions() {
 }
 
 #[test]
-fn ring_oversells_and_loses_payments_in_partitions() {
+fn ring_strategy_oversells_and_loses_payments_in_partitions() {
     let partition = || Partition::halves().every(secs(3));
     let anomalies = anomalies_with_fault(Strategy::Ring, partition);
     assert_contains(&anomalies, &["oversold", "lost-payment"]);
 }
 
 #[test]
-fn ring_loses_orders_when_replicas_restart() {
+fn ring_strategy_loses_orders_when_replicas_restart() {
     let anomalies = anomalies_with_fault(Strategy::Ring, || Kill::one().every(secs(2)));
     assert_contains(&anomalies, &["lost-order"]);
 }
@@ -129,7 +129,7 @@ fn busiest_node_share(strategy: Strategy) -> f64 {
 }
 
 #[test]
-fn single_log_leader_handles_nearly_all_messages() {
+fn one_log_strategy_sends_nearly_all_messages_through_one_node() {
     let shares = [Strategy::OneLog, Strategy::Sharded].map(busiest_node_share);
     eprintln!("{shares:?}");
     assert!(shares[0] > 0.95 && shares[1] < 0.6, "{shares:?}");

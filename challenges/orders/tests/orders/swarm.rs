@@ -45,8 +45,11 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         options.replace_after,
         options.idle
     );
-    let nodes = node_factory(strategy, options, Disks::new(sync_time));
-    let simulation = config.simulation().nodes(config.nodes, nodes).note(note);
+    let make_node = node_factory(strategy, options, Disks::new(sync_time));
+    let simulation = config
+        .simulation()
+        .nodes(config.nodes, make_node)
+        .note(note);
     simulation.run(config.load())
 }
 

@@ -10,7 +10,7 @@ use glomers::prelude::*;
 use crate::steps::node::{Step, sum_or_panic};
 
 /// The interval at which a node sends its total to each peer.
-const PERIOD: Duration = Duration::from_millis(400);
+const GOSSIP_INTERVAL: Duration = Duration::from_millis(400);
 
 /// A gossip message with the sender's total.
 #[derive(Deserialize, Serialize)]
@@ -47,7 +47,7 @@ impl Step for Totals {
 
     async fn background(&self, cx: &Context) {
         loop {
-            cx.sleep(PERIOD).await;
+            cx.sleep(GOSSIP_INTERVAL).await;
             let total = self.own_total.get();
             for peer in cx.peers() {
                 cx.send(peer, &Total { total });

@@ -113,7 +113,7 @@ fn paused_node_catches_up() {
 /// accepted after its latest round. Every earlier add is counted exactly once, even if the node accepts more adds after
 /// its restart.
 #[test]
-fn kill_loses_only_adds_from_the_last_round() {
+fn kill_loses_only_adds_that_were_not_yet_replicated() {
     for_each_seed(|seed| {
         let run = cluster(seed)
             .nemesis(Kill::one().between(secs(8), secs(9)))

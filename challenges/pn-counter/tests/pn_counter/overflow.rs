@@ -42,7 +42,7 @@ fn exchange_messages(a: &mut ControlledNode, b: &mut ControlledNode) {
 }
 
 #[test]
-fn overflow_fails_reads_but_keeps_all_adds() {
+fn read_fails_while_the_sum_overflows_but_no_add_is_lost() {
     let [mut n0, mut n1] = ["n0", "n1"].map(|id| {
         let make_node = |cx: &_| PnCounter::new(cx, Windows::every(ROUND));
         ControlledNode::start(id, &["n0", "n1"], make_node).expect("the node starts")
@@ -70,7 +70,7 @@ fn overflow_fails_reads_but_keeps_all_adds() {
 
 /// `Changes` is a simpler node that sends each delta to its peers, and stores only the sum.
 #[test]
-fn changes_strategy_rejects_overflowing_add() {
+fn delta_based_node_rejects_an_add_that_would_overflow() {
     let make_node = |_: &_| StepNode(Changes::default());
     let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
     add(&mut node, i64::MAX);

@@ -25,9 +25,9 @@ fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
 
 /// Runs `script` (timed requests and faults) on two nodes. Returns the set of values that the nodes read at the end. A
 /// single value means that the nodes agree.
-fn final_values(commands: &str, strategy: Strategy) -> BTreeSet<i64> {
+fn final_values(script: &str, strategy: Strategy) -> BTreeSet<i64> {
     let node_names = ["n0", "n1"].map(str::to_owned);
-    let schedule = Schedule::parse(commands, &node_names).expect("the schedule is valid");
+    let schedule = Schedule::parse(script, &node_names).expect("the schedule is valid");
     // The rate is 0 so that the workload generates no requests besides the final reads.
     let load = Load::of(workload::PnCounter).rate(0.0).time_limit(secs(8));
     let run = cluster(Seed(1), 2, strategy).commands(schedule).run(load);
@@ -38,7 +38,7 @@ fn final_values(commands: &str, strategy: Strategy) -> BTreeSet<i64> {
 }
 
 #[test]
-fn single_lost_message_breaks_only_first_two_steps() {
+fn one_lost_message_breaks_only_the_first_two_steps() {
     let add = r#"{"at": 1, "do": "request", "node": "n0", "body": {"type": "add", "delta": 3}}"#;
     let drop_first_message = |from, to| {
         format!(
@@ -47,7 +47,7 @@ fn single_lost_message_breaks_only_first_two_steps() {
     };
     let lost_message_script = format!("{}\n{add}", drop_first_message("n0", "n1"));
     let lost_ack_script = format!("{}\n{add}", drop_first_message("n1", "n0"));
-    let values = |commands, strategy| Vec::from_iter(final_values(commands, strategy));
+    let values = |script, strategy| Vec::from_iter(final_values(script, strategy));
     // The correct value is 3. `Changes` never resends a lost delta, so n1 stays at 0.
     assert_eq!(values(&lost_message_script, Strategy::Changes), [0, 3]);
     assert_eq!(values(&lost_message_script, Strategy::Retry), [3]);
@@ -60,14 +60,14 @@ fn single_lost_message_breaks_only_first_two_steps() {
 }
 
 #[test]
-fn restart_breaks_totals_strategy_but_not_later_steps() {
-    let commands = r#"
+fn restart_breaks_the_totals_step_but_not_later_steps() {
+    let script = r#"
         {"at": 1, "do": "request", "node": "n0", "body": {"type": "add", "delta": 3}}
         {"at": 3, "do": "kill", "node": "n0"}
         {"at": 4, "do": "restart", "node": "n0"}
         {"at": 5, "do": "request", "node": "n0", "body": {"type": "add", "delta": 4}}
     "#;
-    let values = |strategy| Vec::from_iter(final_values(commands, strategy));
+    let values = |strategy| Vec::from_iter(final_values(script, strategy));
     // The correct value is 3 + 4. With `Totals`, the restarted node forgets the 3.
     assert_eq!(values(Strategy::Totals), [4]);
     assert_eq!(values(Strategy::Simple), [7]);
@@ -83,7 +83,7 @@ fn run_partitioned(seed: Seed, strategy: Strategy) -> Run {
 }
 
 #[test]
-fn partitions_break_only_first_two_steps() {
+fn partitions_break_only_the_first_two_steps() {
     for_seeds(3, |seed| {
         for step in [Strategy::Changes, Strategy::Retry] {
             let verdict = run_partitioned(seed, step).verdict();

@@ -68,19 +68,19 @@ pub fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
     };
     // The adds *at risk* are those that the killed node may have lost. The list starts with a dummy add of 0. The dummy
     // makes the second loop below also accept the sum in which all adds at risk are lost.
-    let (mut base_sum, mut adds_at_risk) = (0, vec![0]);
+    let (mut surviving_sum, mut adds_at_risk) = (0, vec![0]);
     for (add, ack) in successful_ops(run, "add") {
         if is_on_killed_node(add) && ack.time <= kill_time && ack.time + loss_window > kill_time {
             adds_at_risk.push(int_value(add));
         } else {
-            base_sum += int_value(add);
+            surviving_sum += int_value(add);
         }
     }
     // The node can lose only its latest adds, so the survivors are a prefix of `adds_at_risk`. Accept every prefix.
     let mut acceptable_sums: BTreeSet<i128> = BTreeSet::new();
     for delta in adds_at_risk {
-        base_sum += delta;
-        acceptable_sums.insert(base_sum);
+        surviving_sum += delta;
+        acceptable_sums.insert(surviving_sum);
     }
     // An add without a reply may or may not have taken effect, so accept every sum both with and without it.
     let indeterminate_adds =

@@ -108,8 +108,8 @@ impl<P> Bootstrap<P> {
                 .get(server)
                 .is_some_and(|report| report.started_together)
         });
-        let is_quorum = self.is_quorum(founders.len());
-        self.quorum_since = is_quorum.then(|| self.quorum_since.unwrap_or(now));
+        let has_quorum = self.is_quorum(founders.len());
+        self.quorum_since = has_quorum.then(|| self.quorum_since.unwrap_or(now));
         (now >= self.deadline()?).then_some(founders)
     }
 

@@ -35,7 +35,7 @@ pub struct Losses {
 struct DiskContents {
     durable_bytes: Vec<u8>,
     /// Number of bytes written by the last call to `replace`.
-    replaced_bytes: usize,
+    replaced_length: usize,
     /// The bytes that have been appended but not yet synced.
     unsynced_bytes: Vec<u8>,
     was_opened: bool,
@@ -61,14 +61,14 @@ impl Disks {
         {
             let mut contents = contents.borrow_mut();
             let unsynced_bytes = std::mem::take(&mut contents.unsynced_bytes);
-            let kept_bytes = rng.random_range(0..=unsynced_bytes.len());
+            let kept_length = rng.random_range(0..=unsynced_bytes.len());
             contents
                 .durable_bytes
-                .extend_from_slice(&unsynced_bytes[..kept_bytes]);
+                .extend_from_slice(&unsynced_bytes[..kept_length]);
             let mut losses = self.losses.borrow_mut();
             losses.crashes += u64::from(contents.was_opened);
-            losses.unsynced += u64::from(kept_bytes < unsynced_bytes.len());
-            losses.torn += u64::from(0 < kept_bytes && kept_bytes < unsynced_bytes.len());
+            losses.unsynced += u64::from(kept_length < unsynced_bytes.len());
+            losses.torn += u64::from(0 < kept_length && kept_length < unsynced_bytes.len());
             contents.was_opened = true;
         }
         MemoryDisk {
@@ -125,14 +125,14 @@ impl Disk for MemoryDisk {
     /// it).
     fn synced_length(&self) -> io::Result<u64> {
         let contents = self.contents.borrow();
-        Ok(contents.replaced_bytes.min(contents.durable_bytes.len()) as u64)
+        Ok(contents.replaced_length.min(contents.durable_bytes.len()) as u64)
     }
 
     fn truncate(&mut self, length: u64) -> io::Result<()> {
         let length = usize::try_from(length).map_err(io::Error::other)?;
         let mut contents = self.contents.borrow_mut();
         contents.durable_bytes.truncate(length);
-        contents.replaced_bytes = contents.replaced_bytes.min(length);
+        contents.replaced_length = contents.replaced_length.min(length);
         Ok(())
     }
 
@@ -158,7 +158,7 @@ impl Disk for MemoryDisk {
         Box::pin(async move {
             self.fsync_delay().await;
             let mut contents = self.contents.borrow_mut();
-            contents.replaced_bytes = new_contents.len();
+            contents.replaced_length = new_contents.len();
             contents.durable_bytes = new_contents;
             contents.unsynced_bytes.clear();
             Ok(())

@@ -81,8 +81,14 @@ impl<M: StateMachine> PendingCommands<M> {
     pub(super) fn accept(&mut self, command: M::Command) -> (u64, oneshot::Receiver<M::Output>) {
         let sequence = self.last_sequence + 1;
         self.last_sequence = sequence;
-        let oldest = self.pending.keys().next().map_or(sequence, |first| *first);
-        let stamped = Stamped::new(&self.session_name, self.boot, sequence, oldest, command);
+        let oldest_pending = self.pending.keys().next().map_or(sequence, |first| *first);
+        let stamped = Stamped::new(
+            &self.session_name,
+            self.boot,
+            sequence,
+            oldest_pending,
+            command,
+        );
         let (client, receiver) = oneshot::channel();
         let pending_command = PendingCommand {
             stamped: Rc::new(stamped),

@@ -141,13 +141,14 @@ impl<M: StateMachine> Replica<M> {
         );
         // The write-ahead log stores one admission state per Raft group. A replica uses only group 0.
         let admission = raft.admission(wal.admission_state(0).cloned(), seed);
-        let disk = admission.state().disk;
+        let disk_id = admission.state().disk;
+        let boot_number = wal.boot();
         let state = State {
             raft,
             admission,
             replicated_state: ReplicatedState::default(),
-            commands: PendingCommands::new(&id, disk, wal.boot()),
-            reads: PendingReads::new(disk, wal.boot()),
+            commands: PendingCommands::new(&id, disk_id, boot_number),
+            reads: PendingReads::new(disk_id, boot_number),
             failure: None,
         };
         Ok(Self {
@@ -210,10 +211,11 @@ impl<M: StateMachine> Replica<M> {
     pub fn receive(&self, from: &str, message: Message<M>) {
         let state = &mut *self.state.borrow_mut();
         if state.failure.is_none() {
-            let (from, (packet, note)) = (NodeId::from(from), message.into_packet_and_note());
+            let (from, (packet, admission_note)) =
+                (NodeId::from(from), message.into_packet_and_note());
             state
                 .admission
-                .receive(&mut state.raft, self.now(), &from, packet, note);
+                .receive(&mut state.raft, self.now(), &from, packet, admission_note);
             self.input_arrived.notify_one();
         }
     }

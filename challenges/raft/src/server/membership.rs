@@ -308,7 +308,7 @@ impl<C: Command> Raft<C> {
             let Role::Leader(leader) = &self.role else {
                 return;
             };
-            let (follower, round) = (&leader.followers[&id], leader.round);
+            let (follower, message_round) = (&leader.followers[&id], leader.round);
             let is_unresponsive =
                 self.now >= follower.last_heard_at + self.config.election_timeout.end;
             let match_index = follower.match_index;
@@ -319,7 +319,7 @@ impl<C: Command> Raft<C> {
                 continue;
             }
             if has_stored_removal && match_index >= self.log().last_included_index() {
-                self.send_entries(&id, match_index + 1, false, round);
+                self.send_entries(&id, match_index + 1, false, message_round);
             }
             if let Role::Leader(leader) = &mut self.role {
                 leader.followers.remove(&id);

@@ -102,11 +102,11 @@ impl<C: Command> Raft<C> {
             return;
         };
         let follower = &leader.followers[peer];
-        let is_resend_due = follower
+        let is_heartbeat_or_retry_due = follower
             .sent_at
             .is_none_or(|sent_at| now >= sent_at + self.config.heartbeat_interval);
         if follower.next_index <= snapshot_index {
-            if is_resend_due {
+            if is_heartbeat_or_retry_due {
                 self.send_snapshot(peer);
             }
             return;
@@ -114,23 +114,24 @@ impl<C: Command> Raft<C> {
         // To serve reads, the leader confirms its leadership in numbered *rounds* of requests. Every follower must be
         // sent a request in the current round.
         let (round, is_probing) = (leader.round, follower.is_probing);
-        let is_due = is_resend_due || follower.needs_commit_index || follower.sent_round < round;
+        let must_send_request =
+            is_heartbeat_or_retry_due || follower.needs_commit_index || follower.sent_round < round;
         let pipeline_end = follower.match_index + self.config.pipeline_max;
         let first_index = follower.next_index;
         let mut next_index = first_index;
         let mut is_first_message = true;
         loop {
             // While probing, only the first probe and its retries carry entries. Any other request is empty.
-            let may_send = if is_probing {
-                is_resend_due
+            let may_send_entries = if is_probing {
+                is_heartbeat_or_retry_due
             } else {
                 next_index <= pipeline_end
             };
-            let has_more = may_send && next_index <= last_index;
-            if !(has_more || is_first_message && is_due) {
+            let has_entries_to_send = may_send_entries && next_index <= last_index;
+            if !(has_entries_to_send || is_first_message && must_send_request) {
                 break;
             }
-            let sent_count = self.send_entries(peer, next_index, may_send, round);
+            let sent_count = self.send_entries(peer, next_index, may_send_entries, round);
             if is_probing {
                 // It is not yet known how far the logs match, so `next_index` must not advance.
                 break;
@@ -142,9 +143,9 @@ impl<C: Command> Raft<C> {
             return;
         };
         let follower = leader.followers.get_mut(peer).expect("peers are followers");
-        if is_due || next_index > first_index {
+        if must_send_request || next_index > first_index {
             // While probing, an empty request leaves `sent_at` unchanged, so that it does not postpone the next probe.
-            if !is_probing || is_resend_due {
+            if !is_probing || is_heartbeat_or_retry_due {
                 follower.sent_at = Some(now);
             }
             follower.sent_round = round;
@@ -173,7 +174,7 @@ impl<C: Command> Raft<C> {
         let prev_log_term = self.log().term_at(prev_log_index);
         let request = Rpc::AppendEntries {
             prev_log_index,
-            prev_log_term: prev_log_term.expect("the log reaches back to the preceding entry"),
+            prev_log_term: prev_log_term.expect("the preceding entry's term is known"),
             entries,
             leader_commit: self.commit_index,
             round,
@@ -343,13 +344,13 @@ impl<C: Command> Raft<C> {
             return;
         }
         let configuration_index = self.configuration_index;
-        let changes_configuration =
+        let commits_configuration =
             self.commit_index < configuration_index && configuration_index <= index;
         self.commit_to(index);
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        if changes_configuration {
+        if commits_configuration {
             // The new configuration may exclude this leader, which then steps down before its next heartbeat. So tell
             // the followers about the commit now.
             for follower in leader.followers.values_mut() {

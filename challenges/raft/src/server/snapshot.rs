@@ -146,12 +146,12 @@ impl<C: Command> Raft<C> {
         let follower = leader.followers.get_mut(peer).expect("peers are followers");
         follower.sent_at = Some(now);
         let (transfer_index, received_bytes) = follower.snapshot_transfer;
-        let is_boundary = data
+        let is_at_char_boundary = data
             .as_ref()
             .is_none_or(|data| data.is_char_boundary(received_bytes));
         // Resume the transfer only if the follower has been receiving this same snapshot, and only at a character
         // boundary. Otherwise, start from the beginning.
-        let offset = if transfer_index == snapshot.last_included_index && is_boundary {
+        let offset = if transfer_index == snapshot.last_included_index && is_at_char_boundary {
             received_bytes
         } else {
             0

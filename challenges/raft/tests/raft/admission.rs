@@ -46,7 +46,7 @@ fn admission_does_not_change_bootstrap_traffic() {
 }
 
 #[test]
-fn remaining_server_joins_after_quorum_bootstrap() {
+fn absent_server_joins_after_a_quorum_has_bootstrapped() {
     for absent_server in 0..3 {
         let present_servers: Vec<usize> = (0..3).filter(|i| *i != absent_server).collect();
         let mut sim = TimedCluster::new(3, Config::default());
@@ -131,7 +131,7 @@ fn readmitted_server_does_not_vote_for_a_stale_candidate() {
 }
 
 #[test]
-fn five_server_cluster_repairs_a_lost_disk_with_one_server_down() {
+fn five_server_cluster_recovers_from_disk_loss_while_one_server_is_down() {
     let mut sim = started_cluster(FIVE_SERVERS);
     sim.replace_disk(3);
     sim.run(2000, &[0, 1, 2, 3]);
@@ -146,7 +146,7 @@ fn five_server_cluster_repairs_a_lost_disk_with_one_server_down() {
 /// request to server 3 is delayed. Meanwhile server 0, the leader of term 1, tries to commit `b`. Server 1 must not
 /// acknowledge `b`, because server 4 can still win the election and would then overwrite `b`.
 #[test]
-fn forgotten_vote_still_fences_the_old_leader() {
+fn server_that_forgot_its_vote_does_not_help_the_old_leader_commit() {
     let mut sim = started_cluster(FIVE_SERVERS);
     let mut delayed_messages = Vec::new();
     sim.run(10, &[]);
@@ -156,8 +156,8 @@ fn forgotten_vote_still_fences_the_old_leader() {
     }
     sim.cluster.advance_to_deadline(4);
     sim.run_with(60, |message| {
-        let is_vote = matches!(message.packet.rpc, Rpc::RequestVote { .. });
-        if is_vote && message.to == 3 {
+        let is_vote_request = matches!(message.packet.rpc, Rpc::RequestVote { .. });
+        if is_vote_request && message.to == 3 {
             delayed_messages.push(message.clone());
             return false;
         }
@@ -183,7 +183,7 @@ fn forgotten_vote_still_fences_the_old_leader() {
 }
 
 #[test]
-fn two_empty_servers_recover_from_the_surviving_server() {
+fn two_empty_servers_get_their_data_back_from_the_third() {
     let mut sim = started_cluster(THREE_SERVERS);
     sim.replace_disk(0);
     sim.replace_disk(1);
@@ -195,7 +195,7 @@ fn two_empty_servers_recover_from_the_surviving_server() {
 /// empty servers form a quorum.
 #[test]
 fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
-    for contacts_leader in [false, true] {
+    for server_1_reaches_leader in [false, true] {
         let mut sim = TimedCluster::new(3, Config::default());
         while sim.leader().is_none() {
             sim.run(10, &[0, 1]);
@@ -204,7 +204,7 @@ fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
         sim.run(50, &[0, 1]);
         sim.assert_applied(&[0], &["a"]);
         sim.replace_disk(1);
-        if contacts_leader {
+        if server_1_reaches_leader {
             sim.run(200, &[0, 1]);
         }
         sim.run(5000, &[1, 2]);
@@ -217,7 +217,7 @@ fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
 /// Servers 0 and 1 are empty and form a quorum. But they start two seconds apart, so they must not bootstrap without
 /// server 2. They may do so after they restart at the same time.
 #[test]
-fn staggered_quorum_warns_and_bootstraps_after_simultaneous_restart() {
+fn staggered_quorum_logs_a_warning_and_bootstraps_once_restarted_together() {
     let mut sim = TimedCluster::new(3, Config::default());
     sim.run(2000, &[0]);
     sim.replace_disk(1);

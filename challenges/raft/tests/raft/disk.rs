@@ -202,7 +202,7 @@ fn power_loss_loses_only_unsynced_bytes() {
 }
 
 #[test]
-fn log_accepts_appends_after_rewrite_from_snapshot() {
+fn appending_works_after_the_log_is_rewritten_with_a_snapshot() {
     let disks = Disks::default();
     write_log(&disks);
     let mut recovered = reopen(&disks).expect("an undamaged disk");

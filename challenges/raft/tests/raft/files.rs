@@ -94,7 +94,7 @@ fn torn_unsynced_frame_is_dropped() {
         (TestDir::with_snapshot(), vec![2]),
     ] {
         let (mut wal, _) = dir.recover().expect("an intact directory");
-        let (log_before, synced_file) = (dir.read("raft.log"), dir.read("raft.synced"));
+        let (log_before, old_synced_length) = (dir.read("raft.log"), dir.read("raft.synced"));
         block_on(wal.write(vec![3])).expect("it is writable");
         drop(wal);
         let log_after = dir.read("raft.log");
@@ -103,7 +103,7 @@ fn torn_unsynced_frame_is_dropped() {
                 let mut torn_log = log_after[..kept_bytes].to_vec();
                 torn_log.resize(length, 0);
                 dir.write("raft.log", &torn_log);
-                dir.write("raft.synced", &synced_file);
+                dir.write("raft.synced", &old_synced_length);
                 let (_, records) = dir.recover().expect("a torn write is not damage");
                 assert_eq!(records, synced_records);
                 assert_eq!(dir.read("raft.log"), log_before);
@@ -128,10 +128,10 @@ fn log_is_recoverable_after_a_crash_during_rewrite() {
         block_on(wal.rewrite(new_records.clone())).expect_err("a file cannot replace a directory");
         drop(wal);
         fs::remove_dir(dir.path("raft.log")).expect("the directory exists");
-        let synced_file = dir.read("raft.synced");
+        let old_synced_length = dir.read("raft.synced");
         for (log, records) in [(log, &old_records), (dir.read("raft.new"), &new_records)] {
             dir.write("raft.log", &log);
-            dir.write("raft.synced", &synced_file);
+            dir.write("raft.synced", &old_synced_length);
             assert_eq!(dir.recover().expect("a crash is not damage").1, *records);
         }
     }

@@ -66,7 +66,7 @@ fn cluster_with_lagging_follower() -> (Cluster, usize, usize) {
 }
 
 #[test]
-fn restarted_follower_receives_the_provided_snapshot_data() {
+fn restarted_follower_receives_provided_data_instead_of_the_local_snapshot() {
     let (mut cluster, leader, follower) = cluster_with_lagging_follower();
     cluster.start(follower);
     run(&mut cluster, Duration::from_secs(2));

@@ -103,10 +103,10 @@ fn reply(outcome: Appended) -> Rpc<Op> {
 #[test]
 fn new_leader_waits_four_election_timeouts_for_its_first_replies() {
     let mut leader = Server::leader(0);
-    let tick = Duration::from_millis(1);
-    leader.advance_clock(4 * Config::default().election_timeout.end - tick);
+    let one_ms = Duration::from_millis(1);
+    leader.advance_clock(4 * Config::default().election_timeout.end - one_ms);
     assert!(leader.raft.is_leader());
-    leader.advance_clock(tick);
+    leader.advance_clock(one_ms);
     assert!(!leader.raft.is_leader());
 }
 

@@ -46,7 +46,7 @@ impl Cluster {
             now: Duration::ZERO,
         };
         cluster.run(Duration::from_secs(2));
-        let leader = cluster.leader();
+        let leader = cluster.leader_index();
         cluster.servers[leader]
             .1
             .propose(Op)
@@ -56,7 +56,7 @@ impl Cluster {
     }
 
     /// Returns the leader's index in `servers`. Panics if there is no leader.
-    fn leader(&self) -> usize {
+    fn leader_index(&self) -> usize {
         let leader = self.servers.iter().position(|(_, raft)| raft.is_leader());
         leader.expect("there is a leader")
     }
@@ -79,7 +79,7 @@ impl Cluster {
                 message_count += messages.len();
                 for (from, to, packet) in messages {
                     let receiver = self.servers.iter_mut().find(|(id, _)| *id == to);
-                    let (_, raft) = receiver.expect("members send to members");
+                    let (_, raft) = receiver.expect("the receiver is in the cluster");
                     raft.step(self.now, &from, packet);
                 }
             }
@@ -103,7 +103,7 @@ impl Cluster {
 fn idle_cluster_is_quiet_until_a_command_arrives() {
     let mut cluster = Cluster::with_committed_command();
     assert!(cluster.servers.iter().all(|(_, raft)| raft.is_quiet()));
-    let leader = cluster.leader();
+    let leader = cluster.leader_index();
     cluster.servers[leader]
         .1
         .propose(Op)
@@ -114,20 +114,20 @@ fn idle_cluster_is_quiet_until_a_command_arrives() {
 #[test]
 fn resumed_cluster_keeps_its_leader_and_term() {
     let mut cluster = Cluster::with_committed_command();
-    let (leader, term) = (cluster.leader(), cluster.servers[0].1.current_term());
+    let (leader, term) = (cluster.leader_index(), cluster.servers[0].1.current_term());
     cluster.now += LONG_PAUSE;
     for (_, raft) in &mut cluster.servers {
         raft.resume(cluster.now);
     }
     cluster.run(Duration::from_secs(2));
-    assert_eq!(cluster.leader(), leader);
+    assert_eq!(cluster.leader_index(), leader);
     assert_eq!(cluster.servers[0].1.current_term(), term);
 }
 
 #[test]
 fn resumed_followers_replace_a_dead_leader() {
     let mut cluster = Cluster::with_committed_command();
-    let leader = cluster.leader();
+    let leader = cluster.leader_index();
     let removed_leader = cluster.servers.remove(leader).0;
     cluster.now += LONG_PAUSE;
     for (_, raft) in &mut cluster.servers {
@@ -144,10 +144,10 @@ fn resumed_followers_replace_a_dead_leader() {
                 continue;
             }
             let receiver = cluster.servers.iter_mut().find(|(id, _)| *id == to);
-            let (_, raft) = receiver.expect("members send to members");
+            let (_, raft) = receiver.expect("the receiver is in the cluster");
             raft.step(cluster.now, &from, packet);
         }
     }
     // This call panics if there is no leader.
-    cluster.leader();
+    cluster.leader_index();
 }

@@ -136,9 +136,11 @@ fn disk_failure_terminates_the_node_with_an_error() {
         send(r#"{"type":"add","msg_id":3,"delta":5}"#);
         let exit_result = timeout(Duration::from_secs(1), node).await;
         let exit_result = exit_result
-            .expect("the node ends")
-            .expect("and does not panic");
-        let error = exit_result.expect_err("it reports the failure").to_string();
+            .expect("the node exits")
+            .expect("the node does not panic");
+        let error = exit_result
+            .expect_err("the node reports the failure")
+            .to_string();
         assert!(
             error.contains("the disk failed: input/output error"),
             "{error}"

@@ -62,7 +62,7 @@ struct Weights {
 }
 
 impl Weights {
-    fn sample(rng: &mut ChaCha8Rng, changes_voters: bool) -> Self {
+    fn sample(rng: &mut ChaCha8Rng, has_configuration_changes: bool) -> Self {
         let mut weight = |max_weight: u32| rng.random_range(1..=max_weight);
         let steps = [
             100,
@@ -71,7 +71,11 @@ impl Weights {
             weight(20),
             weight(8),
             weight(40),
-            if changes_voters { weight(60) } else { 0 },
+            if has_configuration_changes {
+                weight(60)
+            } else {
+                0
+            },
         ];
         Self {
             steps,
@@ -137,9 +141,9 @@ impl Schedule {
 
     fn step(&mut self) {
         if self.rng.random_bool(self.weights.partition_probability) {
-            let is_cut = self.rng.random_bool(0.7);
+            let starts_partition = self.rng.random_bool(0.7);
             let partition_sides = self.partition_sides.iter_mut();
-            partition_sides.for_each(|side| *side = is_cut && self.rng.random_bool(0.5));
+            partition_sides.for_each(|side| *side = starts_partition && self.rng.random_bool(0.5));
         }
         let weights = self.weights.steps;
         // Pick a kind of step at random, in proportion to its weight. Each call to `is_step_kind` subtracts one weight
@@ -249,8 +253,8 @@ impl Schedule {
             network.drain(..100);
         }
         let to = message.to;
-        let is_cut = self.partition_sides[message.from] != self.partition_sides[to];
-        if !is_cut && !self.rng.random_bool(self.weights.loss_probability) {
+        let crosses_partition = self.partition_sides[message.from] != self.partition_sides[to];
+        if !crosses_partition && !self.rng.random_bool(self.weights.loss_probability) {
             self.cluster.deliver(message);
         }
         to
@@ -360,8 +364,10 @@ impl Schedule {
                 let raft = self.cluster.servers[i].raft.as_ref();
                 raft.is_some_and(|raft| raft.is_member() == voters.contains(&i))
             };
-            let is_recovered = voters.iter().all(has_final_command);
-            if is_proposed && is_recovered && (0..self.cluster.servers.len()).all(knows_membership)
+            let is_applied_by_all_voters = voters.iter().all(has_final_command);
+            if is_proposed
+                && is_applied_by_all_voters
+                && (0..self.cluster.servers.len()).all(knows_membership)
             {
                 return;
             }

@@ -36,7 +36,7 @@ impl Scenario {
         }
     }
 
-    fn record_line(&mut self, text: &str) {
+    fn transcribe_line(&mut self, text: &str) {
         writeln!(self.transcript, "{text}").expect("writing to a string cannot fail");
     }
 
@@ -46,41 +46,41 @@ impl Scenario {
         let first_new_message = self.cluster.network.len();
         let output = self.cluster.process_output(i);
         for record in &output.records {
-            self.record_line(&format!("{name} {}", describe_record(record)));
+            self.transcribe_line(&format!("{name} {}", describe_record(record)));
         }
         if let Some(snapshot) = &output.snapshot {
-            self.record_line(&format!("{name} restores {}", snapshot.data));
+            self.transcribe_line(&format!("{name} restores {}", snapshot.data));
         }
         if let Some(entry) = output.committed.last() {
-            self.record_line(&format!("{name} commits {}:{}", entry.index, entry.term));
+            self.transcribe_line(&format!("{name} commits {}:{}", entry.index, entry.term));
         }
         for (id, index) in &output.reads {
-            self.record_line(&format!("{name} serves read {id} from {index} on"));
+            self.transcribe_line(&format!("{name} serves read {id} from {index} on"));
         }
         if self.cluster.servers[i].raft.is_some() && self.cluster.raft(i).is_leader() {
             let term = self.cluster.raft(i).current_term();
             if self.invariants.is_new_term(term) {
-                self.record_line(&format!("{name} leads term {term}"));
+                self.transcribe_line(&format!("{name} leads term {term}"));
             }
         }
         let sent_messages = self.cluster.network[first_new_message..].to_vec();
         for message in &sent_messages {
-            self.record_message(message);
+            self.transcribe_message(message);
         }
         self.invariants.check(&self.cluster, i, &output);
     }
 
-    fn record_message(&mut self, message: &InFlightMessage) {
+    fn transcribe_message(&mut self, message: &InFlightMessage) {
         let (from, to) = (
             &self.cluster.names[message.from],
             &self.cluster.names[message.to],
         );
         let text = format!("  {from} → {to}: {}", describe_packet(&message.packet));
-        self.record_line(&text);
+        self.transcribe_line(&text);
     }
 
     /// Returns whether a message cannot be delivered, because its link is cut or its receiver is down.
-    fn is_blocked(&self, message: &InFlightMessage) -> bool {
+    fn is_undeliverable(&self, message: &InFlightMessage) -> bool {
         self.blocked_links.contains(&(message.to, message.from))
             || self.cluster.servers[message.to].raft.is_none()
     }
@@ -92,7 +92,7 @@ impl Scenario {
                 return;
             }
             let message = self.cluster.network.remove(0);
-            if self.is_blocked(&message) {
+            if self.is_undeliverable(&message) {
                 continue;
             }
             let to = message.to;
@@ -120,7 +120,7 @@ impl Scenario {
             self.cluster.network.extend(selected.iter().cloned());
         }
         for message in selected {
-            if should_deliver && !self.is_blocked(&message) {
+            if should_deliver && !self.is_undeliverable(&message) {
                 let to = message.to;
                 self.cluster.deliver(message);
                 self.process_output_unless_writing(to);
@@ -138,7 +138,7 @@ impl Scenario {
         self.cluster.send_during_write(i);
         let sent_messages = self.cluster.network[first_new_message..].to_vec();
         for message in &sent_messages {
-            self.record_message(message);
+            self.transcribe_message(message);
         }
     }
 
@@ -167,17 +167,17 @@ impl Scenario {
             let op = Op(command);
             if let Err(e) = self.cluster.raft(i).propose(op.clone()) {
                 let name = self.cluster.names[i].clone();
-                self.record_line(&format!("{name} returns {e:?}"));
+                self.transcribe_line(&format!("{name} returns {e:?}"));
                 self.cluster.raft(i).forward(vec![op]);
             }
         }
     }
 
-    fn record_state(&mut self, i: usize) {
+    fn transcribe_state(&mut self, i: usize) {
         let name = self.cluster.names[i].clone();
         let state = self.cluster.servers[i].state.join(" ");
         let Some(raft) = &self.cluster.servers[i].raft else {
-            return self.record_line(&format!("{name} is down"));
+            return self.transcribe_line(&format!("{name} is down"));
         };
         let log = &raft.persistent().log;
         let terms: Vec<String> = log.entries().iter().map(|e| e.term.to_string()).collect();
@@ -189,7 +189,7 @@ impl Scenario {
             "{raft:?}; log {snapshot_label}{}; state {state}",
             terms.join(" ")
         );
-        self.record_line(&text);
+        self.transcribe_line(&text);
     }
 
     /// Delivers all messages that are addressed to a server. The server begins the resulting disk write, but does not
@@ -221,7 +221,7 @@ impl Scenario {
             self.invariants.record_read(id);
             if let Err(e) = self.cluster.raft(i).read(id) {
                 let name = self.cluster.names[i].clone();
-                self.record_line(&format!("{name} returns {e:?}"));
+                self.transcribe_line(&format!("{name} returns {e:?}"));
             }
         }
         self.process_output(i);
@@ -240,7 +240,7 @@ impl Scenario {
             };
             if let Err(e) = outcome {
                 let name = self.cluster.names[i].clone();
-                self.record_line(&format!("{name} returns {e:?}"));
+                self.transcribe_line(&format!("{name} returns {e:?}"));
             }
         }
         self.process_output(i);
@@ -250,7 +250,7 @@ impl Scenario {
         self.cluster.compact(i);
         let name = self.cluster.names[i].clone();
         let snapshot_index = self.cluster.raft(i).persistent().log.last_included_index();
-        self.record_line(&format!(
+        self.transcribe_line(&format!(
             "{name} replaces its log up to {snapshot_index} by a snapshot"
         ));
         self.process_output(i);
@@ -285,7 +285,7 @@ impl Scenario {
                 self.deliver_with_slow_write(to.expect("the receiver is given"));
             }
             "heal" => self.blocked_links.clear(),
-            "show" => (0..self.cluster.names.len()).for_each(|i| self.record_state(i)),
+            "show" => (0..self.cluster.names.len()).for_each(|i| self.transcribe_state(i)),
             directive => {
                 for (name, values) in args {
                     let i = self.cluster.index_of(&name);
@@ -294,7 +294,7 @@ impl Scenario {
             }
         }
         if self.transcript.is_empty() {
-            self.record_line("ok");
+            self.transcribe_line("ok");
         }
         self.transcript.clone()
     }
@@ -357,12 +357,12 @@ fn transcripts_match_behavior() {
                     let value = case.args.remove(name);
                     value.map_or(default, |value| value[0].parse().expect("a number"))
                 };
-                let (size, max_message_bytes) = (
+                let (size, message_bytes_max) = (
                     take_number("servers", 3),
                     take_number("message_bytes", 65_536),
                 );
                 let initial_voter_count = take_number("voters", size);
-                scenario = Some(Scenario::new(size, initial_voter_count, max_message_bytes));
+                scenario = Some(Scenario::new(size, initial_voter_count, message_bytes_max));
                 return "ok\n".to_owned();
             }
             let scenario = scenario.as_mut().expect("a scenario begins with a cluster");

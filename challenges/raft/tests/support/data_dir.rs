@@ -87,19 +87,19 @@ impl DataDir {
     /// Asserts that corruption never silently changes the replies to `reads`. Returns the replies that the node gives
     /// when its files are intact.
     ///
-    /// This method tries each corruption from `damaged_copies` in turn. The node must either give the same replies or
+    /// This method tries each corruption from `corrupted_copies` in turn. The node must either give the same replies or
     /// refuse to start. If it refuses, its error message must name the directory, and all files must be unchanged.
     pub fn assert_no_silent_data_loss(&self, reads: &[Value]) -> Vec<Value> {
         let intact_files = self.files();
         let expected = self.run_requests(reads).expect("the directory is intact");
-        for (damage, files) in damaged_copies(&intact_files) {
+        for (description, files) in corrupted_copies(&intact_files) {
             self.set_files(&files);
             match self.run_requests(reads) {
-                Ok(replies) => assert_eq!(replies, expected, "{damage}"),
+                Ok(replies) => assert_eq!(replies, expected, "{description}"),
                 Err(error) => {
                     let path = self.temp.path().display().to_string();
-                    assert!(error.contains(&path), "{damage}: {error}");
-                    assert!(self.files() == files, "{damage}: files were changed");
+                    assert!(error.contains(&path), "{description}: {error}");
+                    assert!(self.files() == files, "{description}: files were changed");
                 }
             }
         }
@@ -120,9 +120,9 @@ fn read_files(dir: &Path) -> Files {
 }
 
 /// Returns corrupted copies of a directory's contents, each with a description. In each copy, one file is missing, is
-/// truncated, or has a flipped bit. Each file is truncated to every possible length, and has one bit flipped in each of
-/// its bytes in turn.
-fn damaged_copies(intact_files: &Files) -> Vec<(String, Files)> {
+/// truncated, or has a flipped bit. For each file, the copies include every possible truncation, and one bit flip in
+/// every byte.
+fn corrupted_copies(intact_files: &Files) -> Vec<(String, Files)> {
     let mut copies = Vec::new();
     for (name, bytes) in intact_files {
         let mut add_copy = |description: String, contents: Option<Vec<u8>>| {
@@ -152,13 +152,16 @@ pub fn assert_second_process_exits(program: &str) {
     let temp = tempfile::tempdir().expect("a temporary directory");
     let start = |id| Process::start(program, temp.path(), id);
     let mut first = start("n0");
-    assert!(first.is_initialized());
+    assert!(first.wait_for_init_ok());
 
     let mut second = start("n0");
-    assert!(!second.is_initialized());
+    assert!(!second.wait_for_init_ok());
     // Keep stdin open, so that the lock is the only reason for the process to exit.
-    let _input = second.child.stdin.take();
-    assert_eq!(second.child.wait().expect("the process exits").code(), Some(1));
+    let _stdin = second.child.stdin.take();
+    assert_eq!(
+        second.child.wait().expect("the process exits").code(),
+        Some(1)
+    );
     let stderr = second.child.stderr.take().expect("a pipe");
     let stderr = std::io::read_to_string(stderr).expect("UTF-8");
     let message = format!(
@@ -167,16 +170,16 @@ pub fn assert_second_process_exits(program: &str) {
     );
     assert!(stderr.contains(&message), "{stderr}");
 
-    assert!(start("n1").is_initialized());
+    assert!(start("n1").wait_for_init_ok());
     drop(first);
-    assert!(start("n0").is_initialized());
+    assert!(start("n0").wait_for_init_ok());
 }
 
 /// A node process to which the `init` message has been sent. The process is killed when this struct is dropped.
 struct Process {
     child: Child,
     /// Kills the process if it hangs.
-    _limit: TimeLimit,
+    _time_limit: TimeLimit,
 }
 
 impl Process {
@@ -189,16 +192,17 @@ impl Process {
             .stderr(Stdio::piped())
             .spawn()
             .expect("the program starts");
-        let _limit = TimeLimit::of(&child);
+        let _time_limit = TimeLimit::of(&child);
         let body = json!({"type": "init", "msg_id": 1, "node_id": id, "node_ids": [id]});
         let init = json!({"src": "c0", "dest": id, "body": body});
-        writeln!(child.stdin.as_mut().expect("a pipe"), "{init}").expect("the node reads its input");
-        Self { child, _limit }
+        writeln!(child.stdin.as_mut().expect("a pipe"), "{init}")
+            .expect("the node reads its input");
+        Self { child, _time_limit }
     }
 
     /// Waits for the reply to `init`, and returns whether it is `init_ok`. Returns `false` if the process exits without
     /// replying.
-    fn is_initialized(&mut self) -> bool {
+    fn wait_for_init_ok(&mut self) -> bool {
         let mut reply = String::new();
         BufReader::new(self.child.stdout.as_mut().expect("a pipe"))
             .read_line(&mut reply)

@@ -64,18 +64,19 @@ pub fn assert_survives_disk_loss_during_partition<N: IntoNode + 'static>(
 }
 
 fn cluster<N: IntoNode + 'static>(seed: Seed, make_node: NodeFactory<N>) -> Simulation {
-    let node = move |cx: &Context| make_node(cx, Disks::new(ms(1)).open(cx.id(), &mut cx.rng()));
+    let start_node =
+        move |cx: &Context| make_node(cx, Disks::new(ms(1)).open(cx.id(), &mut cx.rng()));
     Simulation::new(seed)
-        .nodes(3, node)
+        .nodes(3, start_node)
         .latency(Latency::constant(ms(10)))
 }
 
 fn assert_recovered(run: &Run) {
     run.assert_valid();
     let pairs = run.history().pairs();
-    let late_operations =
+    let operations_after_recovery =
         pairs.filter(|(invocation, _)| invocation.is_client() && invocation.time >= RECOVERED_AT);
-    let completions: Vec<&Operation> = late_operations
+    let completions: Vec<&Operation> = operations_after_recovery
         .filter_map(|(_, completion)| completion)
         .collect();
     assert!(

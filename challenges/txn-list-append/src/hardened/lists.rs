@@ -33,12 +33,12 @@ pub(crate) fn is_read_only(txn: &[MicroOp]) -> bool {
 pub struct Lists(BTreeMap<String, Vec<ExactJson>>);
 
 impl Lists {
-    /// Executes a read-only transaction. Returns a copy of the transaction in which each read holds its result.
+    /// Executes a read-only transaction. In the returned transaction, each read holds its result.
     pub fn view(&self, txn: &[MicroOp]) -> Transaction {
         txn.iter().map(|op| self.read(op)).collect()
     }
 
-    /// Executes a single read. Returns a copy of the micro-operation whose value is the list that was read.
+    /// Executes a single read. The returned micro-operation holds the list as its value.
     fn read(&self, MicroOp(f, key, _): &MicroOp) -> MicroOp {
         let list = self.0.get(key.as_str());
         let list = list.map_or_else(ExactJson::null, |list| ExactJson::array(list));

@@ -7,7 +7,7 @@ use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 use crate::support::data_dir::{DataDir, assert_second_process_exits};
 
-fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let options = Options::with_request_timeout(REQUEST_TIMEOUT);
     Strategy::Raft.node(cx, || Ok(disk), options)
 }
@@ -16,7 +16,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 /// transaction that appends element 10 to list 1.
 #[test]
 fn corruption_never_loses_appends_in_a_legacy_directory() {
-    let dir = DataDir::from_earlier_release(node);
+    let dir = DataDir::from_earlier_release(make_node);
     let append = json!({"type": "txn", "txn": [["append", 1, 20]]});
     dir.run_requests(&[append]).expect("the node starts");
     let read = json!({"type": "txn", "txn": [["r", 1, null]]});

@@ -74,7 +74,7 @@ fn print_metrics(scenario: &str, run: &Run) {
 }
 
 /// Returns the completion of each transaction that began at `start_time` or later.
-fn outcomes(run: &Run, start_time: Duration) -> impl Iterator<Item = &Operation> {
+fn completions_since(run: &Run, start_time: Duration) -> impl Iterator<Item = &Operation> {
     let pairs = run.history().pairs();
     let selected_pairs = pairs
         .filter(move |(invocation, _)| invocation.is_client() && invocation.time >= start_time);
@@ -90,15 +90,15 @@ fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     let run = simulation.run(load().concurrency(10).fault_free_tail(FAULT_FREE_TAIL));
     run.assert_valid();
     assert_eq!(run.protocol_violations(), 0);
-    let late_outcomes: Vec<_> =
-        outcomes(&run, TIME_LIMIT - FAULT_FREE_TAIL + MAX_RECOVERY_TIME).collect();
+    let completions_after_recovery: Vec<_> =
+        completions_since(&run, TIME_LIMIT - FAULT_FREE_TAIL + MAX_RECOVERY_TIME).collect();
     assert!(
-        late_outcomes.len() > 200,
+        completions_after_recovery.len() > 200,
         "too few transactions after recovery"
     );
-    let failure = late_outcomes
+    let failure = completions_after_recovery
         .iter()
-        .find(|outcome| outcome.kind != Kind::Ok);
+        .find(|completion| completion.kind != Kind::Ok);
     assert_eq!(failure, None, "the cluster has not recovered");
     run
 }
@@ -161,7 +161,7 @@ fn concurrent_transactions_share_one_root_pointer_swap() {
 
 /// Root-pointer nodes depend only on lin-kv, which stays reachable when the nodes are partitioned from each other.
 #[test]
-fn root_pointer_strategy_is_unaffected_by_partitions() {
+fn root_pointer_solution_is_unaffected_by_partitions() {
     for_seeds(3, |seed| {
         let run = Simulation::new(seed)
             .nodes(5, root_pointer_node)
@@ -170,8 +170,8 @@ fn root_pointer_strategy_is_unaffected_by_partitions() {
             .run(load().rate(30.0));
         print_metrics("root, 5 nodes, partitions", &run);
         run.assert_valid();
-        let cuts = run.history().iter().filter(|op| op.f == "start-partition");
-        assert!(cuts.count() > 0, "no partition occurred");
+        let partitions = run.history().iter().filter(|op| op.f == "start-partition");
+        assert!(partitions.count() > 0, "no partition occurred");
         assert_eq!(run.ok_fraction(), 1.0);
     });
 }

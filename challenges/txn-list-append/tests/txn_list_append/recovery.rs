@@ -12,11 +12,11 @@ use crate::support::disk_loss::{
     assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
 };
 
-fn node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {
+fn make_node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {
     RaftNode::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
 }
 
-fn load() -> Load {
+fn make_load() -> Load {
     Load::of(workload::TxnListAppend).concurrency(30)
 }
 
@@ -29,22 +29,22 @@ fn cluster_recovers_from_every_outage_in_time() {
             // While a minority is down or cut off, the majority must serve requests within this time.
             failover: secs(4),
         };
-        let cluster = |seed| {
+        let make_cluster = |seed| {
             let disks = Disks::new(ms(1));
             Simulation::new(seed).nodes(node_count, move |cx: &Context| {
-                node(cx, disks.open(cx.id(), &mut cx.rng()))
+                make_node(cx, disks.open(cx.id(), &mut cx.rng()))
             })
         };
-        assert_recovers(&bounds, cluster, load);
+        assert_recovers(&bounds, make_cluster, make_load);
     }
 }
 
 #[test]
 fn cluster_survives_rolling_disk_loss() {
-    assert_survives_rolling_disk_loss(node, load);
+    assert_survives_rolling_disk_loss(make_node, make_load);
 }
 
 #[test]
 fn cluster_survives_disk_loss_during_a_partition() {
-    assert_survives_disk_loss_during_partition(node, load);
+    assert_survives_disk_loss_during_partition(make_node, make_load);
 }

@@ -43,15 +43,15 @@ fn key_per_list_strategy_exposes_partial_transactions() {
 #[test]
 fn whole_database_strategy_sends_more_messages_than_root_pointer_strategy() {
     for_seeds(1, |seed| {
-        let [whole_database_cost, root_pointer_cost] =
-            [Strategy::Whole, Strategy::Simple].map(|step| {
-                let run = run(step, seed);
+        let [whole_database_messages, root_pointer_messages] = [Strategy::Whole, Strategy::Simple]
+            .map(|strategy| {
+                let run = run(strategy, seed);
                 run.assert_valid();
                 run.messages_per_op()
             });
         assert!(
-            whole_database_cost > root_pointer_cost,
-            "{whole_database_cost} and {root_pointer_cost}"
+            whole_database_messages > root_pointer_messages,
+            "{whole_database_messages} and {root_pointer_messages}"
         );
     });
 }
@@ -59,12 +59,13 @@ fn whole_database_strategy_sends_more_messages_than_root_pointer_strategy() {
 #[test]
 fn raft_has_lower_latency_than_cas_on_a_root_pointer() {
     for_seeds(1, |seed| {
-        let [root_pointer_latency, raft_latency] = [Strategy::Simple, Strategy::Raft].map(|step| {
-            let run = run(step, seed);
-            run.assert_valid();
-            // The 0.5 quantile is the median.
-            run.latency_of("txn", 0.5)
-        });
+        let [root_pointer_latency, raft_latency] =
+            [Strategy::Simple, Strategy::Raft].map(|strategy| {
+                let run = run(strategy, seed);
+                run.assert_valid();
+                // The 0.5 quantile is the median.
+                run.latency_of("txn", 0.5)
+            });
         assert!(
             raft_latency < root_pointer_latency / 2,
             "{raft_latency:?} and {root_pointer_latency:?}"

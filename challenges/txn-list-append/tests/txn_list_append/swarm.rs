@@ -19,8 +19,12 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let sync_time = ms(config.rng().random_range(0..5));
     let disks = Disks::new(sync_time);
     let make_node = move |cx: &Context| {
-        let disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
-        strategy.node(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
+        let open_disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
+        strategy.node(
+            cx,
+            open_disk,
+            Options::with_request_timeout(REQUEST_TIMEOUT),
+        )
     };
     config
         .simulation()

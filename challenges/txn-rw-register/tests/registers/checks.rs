@@ -94,14 +94,14 @@ pub fn find_fractured_reads(transactions: &Transactions) -> Vec<String> {
             let Some(writer) = writer.map(|writer| &transactions.all[writer]) else {
                 continue;
             };
-            let find_fracture = |(key, value): (&i64, &i64)| {
+            let describe_if_missed = |(key, value): (&i64, &i64)| {
                 let read = *transaction.reads.get(key)?;
                 let is_stale = read != Some(*value) && predates_write(writer, *key, read);
                 is_stale.then(|| {
                     format!("{transaction:?} saw {seen_key} of {writer:?}, but {key} from before")
                 })
             };
-            anomalies.extend(writer.writes.iter().filter_map(find_fracture));
+            anomalies.extend(writer.writes.iter().filter_map(describe_if_missed));
         }
     }
     anomalies
@@ -132,9 +132,9 @@ pub fn find_lost_writes(
             let Some(writer) = writer.map(|writer| &transactions.all[writer]) else {
                 continue;
             };
-            let is_earlier =
+            let precedes_later_txn =
                 |completed_at: Duration| completed_at + tolerance < later_txn.invoked_at;
-            if writer.completed_at.is_some_and(is_earlier) {
+            if writer.completed_at.is_some_and(precedes_later_txn) {
                 anomalies.push(format!("register {key}: {writer:?} won over {later_txn:?}"));
             }
         }
@@ -207,9 +207,9 @@ mod tests {
 
     #[test]
     fn last_write_wins_violation_is_detected() {
-        let write_at = |value, ms| Transaction {
-            invoked_at: Duration::from_millis(ms),
-            completed_at: Some(Duration::from_millis(ms + 1)),
+        let write_at = |value, start_ms| Transaction {
+            invoked_at: Duration::from_millis(start_ms),
+            completed_at: Some(Duration::from_millis(start_ms + 1)),
             ..txn(&[], &[(1, value)])
         };
         let transactions = Transactions::new(vec![write_at(10, 0), write_at(20, 100)]);

@@ -20,11 +20,12 @@ use crate::transaction::Transactions;
 #[test]
 fn partial_transactions_are_detected() {
     for_each_seed(|seed| {
-        let write = |value| format!("txn [[:r 0 nil] [:r 1 nil] [:w 0 {value}] [:w 1 {value}]]");
+        let writing_txn =
+            |value| format!("txn [[:r 0 nil] [:r 1 nil] [:w 0 {value}] [:w 1 {value}]]");
         let load = Load::of(workload::TxnRwRegister)
             .consistency_model("monotonic-atomic-view")
             .rate(100.0)
-            .client(0, (1..=50).map(write))
+            .client(0, (1..=50).map(writing_txn))
             .client(1, ["txn [[:r 0 nil] [:r 1 nil]]"; 50]);
         let run = Simulation::new(seed)
             .nodes(2, |cx: &Context| Variant::Writes.node(cx))

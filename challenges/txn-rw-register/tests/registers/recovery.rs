@@ -13,9 +13,9 @@ fn cluster_recovers_from_every_outage_within_the_bounds() {
         recovery: secs(4),
         failover: ms(100),
     };
-    let cluster =
+    let make_cluster =
         |seed| Simulation::new(seed).nodes(5, |cx: &Context| Registers::new(cx, ROUND_INTERVAL));
-    assert_recovers(&bounds, cluster, || {
+    assert_recovers(&bounds, make_cluster, || {
         Load::of(workload::TxnRwRegister).consistency_model("read-committed")
     });
 }

@@ -39,9 +39,9 @@ fn replicas_converge_on_the_last_write_after_a_partition() {
             .nodes(2, node)
             .nemesis(Partition::halves().between(secs(1), secs(3)))
             .run(load.time_limit(secs(4)));
-        let (transactions, state) = assert_read_atomic(&run);
+        let (transactions, final_state) = assert_read_atomic(&run);
         assert_eq!(
-            find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
+            find_lost_writes(&transactions, &final_state, CLOCK_TOLERANCE),
             [""; 0]
         );
         assert!(run.net().dropped > 0, "the partition never cut anything");

@@ -12,10 +12,10 @@ use crate::transaction::Transactions;
 
 /// Runs one step of the lesson in a simulation. Random latencies reorder the messages, and each transaction has up to
 /// eight micro-operations.
-fn run(seed: Seed, nodes: usize, strategy: Variant) -> Run {
+fn run(seed: Seed, node_count: usize, step: Variant) -> Run {
     let load = txn_load("read-uncommitted").max_txn_length(8);
     let run = Simulation::new(seed)
-        .nodes(nodes, move |cx: &Context| strategy.node(cx))
+        .nodes(node_count, move |cx: &Context| step.node(cx))
         .latency(Latency::exponential(ms(50)))
         .run(load.rate(200.0).concurrency(6).time_limit(secs(6)));
     run.assert_valid();
@@ -29,14 +29,14 @@ fn converges(run: &Run) -> bool {
 }
 
 #[test]
-fn local_step_is_correct_on_one_node_and_diverges_on_two() {
+fn unreplicated_store_is_correct_on_one_node_and_diverges_on_two() {
     let single_node_run = run(Seed(1), 1, Variant::Local);
     assert_model(&single_node_run, "strict-serializable");
     assert!(!converges(&run(Seed(1), 2, Variant::Local)));
 }
 
 #[test]
-fn writes_step_exposes_partial_transactions() {
+fn replicating_each_write_separately_exposes_partial_transactions() {
     for_seeds(1, |seed| {
         let run = run(seed, 3, Variant::Writes);
         let anomaly_types = analysis(&run, "read-committed").anomaly_types();
@@ -49,7 +49,7 @@ fn writes_step_exposes_partial_transactions() {
 }
 
 #[test]
-fn write_sets_step_is_read_committed_but_diverges() {
+fn replicating_write_sets_gives_read_committed_but_diverges() {
     for_seeds(1, |seed| {
         let run = run(seed, 3, Variant::WriteSets);
         assert_model(&run, "read-committed");
@@ -75,13 +75,14 @@ fn later_write_wins_with_hybrid_clocks_but_not_with_counters() {
 
 #[test]
 fn batching_cuts_message_count_by_two_thirds() {
-    let [clocks_msgs_per_op, rounds_msgs_per_op] = [Variant::Clocks, Variant::Rounds].map(|step| {
-        let run = run(Seed(1), 2, step);
-        assert_read_atomic(&run);
-        run.messages_per_op()
-    });
+    let [unbatched_msgs_per_op, batched_msgs_per_op] =
+        [Variant::Clocks, Variant::Rounds].map(|step| {
+            let run = run(Seed(1), 2, step);
+            assert_read_atomic(&run);
+            run.messages_per_op()
+        });
     assert!(
-        rounds_msgs_per_op < clocks_msgs_per_op / 3.0,
-        "{rounds_msgs_per_op} and {clocks_msgs_per_op}"
+        batched_msgs_per_op < unbatched_msgs_per_op / 3.0,
+        "{batched_msgs_per_op} and {unbatched_msgs_per_op}"
     );
 }

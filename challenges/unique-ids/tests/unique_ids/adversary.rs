@@ -9,7 +9,7 @@ use crate::attack::{Traffic, assert_survives};
 
 /// Runs `strategy` against the adversary, and asserts that all generated IDs are unique. The test configurations come
 /// from a *swarm*, which generates them at random. Each run lasts 6 s, and the last second is free of faults.
-fn assert_step_survives(step: Strategy, excluded_faults: &[FaultKind]) {
+fn assert_unique_ids(strategy: Strategy, excluded_faults: &[FaultKind]) {
     let swarm = crate::swarm()
         .rate(50.0..=100.0)
         .time_limit(secs(6), secs(1))
@@ -17,22 +17,22 @@ fn assert_step_survives(step: Strategy, excluded_faults: &[FaultKind]) {
     assert_survives(swarm, Traffic::NoneBetweenNodes, |config| {
         config
             .simulation()
-            .nodes(config.nodes, move |cx: &Context| step.node(cx))
+            .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
             .run(config.load())
     });
 }
 
 #[test]
 fn incarnation_strategy_generates_unique_ids_despite_kills() {
-    assert_step_survives(Strategy::Incarnation, &[]);
+    assert_unique_ids(Strategy::Incarnation, &[]);
 }
 
 #[test]
-fn timestamp_strategy_generates_unique_ids() {
-    assert_step_survives(Strategy::Timestamp, &[FaultKind::Kill]);
+fn timestamp_strategy_generates_unique_ids_without_kills() {
+    assert_unique_ids(Strategy::Timestamp, &[FaultKind::Kill]);
 }
 
 #[test]
-fn simple_strategy_generates_unique_ids() {
-    assert_step_survives(Strategy::Simple, &[FaultKind::Kill]);
+fn simple_strategy_generates_unique_ids_without_kills() {
+    assert_unique_ids(Strategy::Simple, &[FaultKind::Kill]);
 }

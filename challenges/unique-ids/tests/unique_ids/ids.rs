@@ -83,7 +83,7 @@ fn run_in_virtual_time(test: impl AsyncFnOnce()) {
 /// An ID has 32 hex digits: 12 for the time in milliseconds, 4 for a counter, 4 for the node's index, and 12 for the
 /// *incarnation*. The incarnation is a random number that the node picks every time it starts.
 #[test]
-fn id_contains_time_count_and_node() {
+fn id_contains_time_counter_and_node() {
     run_in_virtual_time(async || {
         let mut n2 = TestNode::start("n2", 1).await;
         let first_id = n2.generate(0x1234_5678).await;

@@ -160,7 +160,7 @@ fn ids_sort_by_time_across_restarts() {
 /// Some requests arrive while a node is paused. When the node resumes, it generates their IDs from the current time, so
 /// the IDs still sort by real time.
 #[test]
-fn paused_node_answers_in_order_after_resuming() {
+fn ids_sort_by_time_across_pauses() {
     for_each_seed(|seed| {
         let run = cluster(seed)
             .nemesis(Pause::one().every(secs(1)))
@@ -197,17 +197,17 @@ fn swarm() -> Swarm {
         .without(&FaultKind::OF_LINKS)
 }
 
-fn run(config: &Configuration) -> Run {
+fn run_configuration(config: &Configuration) -> Run {
     let simulation = config.simulation().nodes(config.nodes, UniqueIds::new);
     simulation.run(config.load())
 }
 
 #[test]
 fn ids_are_unique_under_random_faults() {
-    swarm().for_each(10, |config| run(config).assert_valid());
+    swarm().for_each(10, |config| run_configuration(config).assert_valid());
 }
 
 #[test]
 fn same_seed_produces_same_messages() {
-    swarm().assert_repeatable(2, run);
+    swarm().assert_repeatable(2, run_configuration);
 }

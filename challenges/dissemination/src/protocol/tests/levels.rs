@@ -87,8 +87,8 @@ fn lost_and_late_messages_are_repaired() {
         cluster.run_until(secs(25));
         assert!(cluster.has_converged(), "seed {seed}");
         let count = cluster.published_at.len() as u64;
-        for (state, received) in cluster.nodes.iter().zip(&cluster.received) {
-            let own_count = state.logs.upto(state.origin);
+        for (node, received) in cluster.nodes.iter().zip(&cluster.received) {
+            let own_count = node.logs.upto(node.origin);
             assert_eq!(received.len() as u64 + own_count, count);
         }
     }
@@ -183,9 +183,9 @@ fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
     ];
     for is_left in partitions {
         let mut cluster = cluster(0);
-        let (cut_at, heal_at) = (secs(4), secs(14));
+        let (partition_at, heal_at) = (secs(4), secs(14));
         cluster.is_lost = Box::new(move |elapsed, from, to, _| {
-            (cut_at..heal_at).contains(&elapsed) && is_left(from) != is_left(to)
+            (partition_at..heal_at).contains(&elapsed) && is_left(from) != is_left(to)
         });
         cluster.publish_until(secs(14), |_| false);
         let left = (0..NODE_COUNT)

@@ -9,20 +9,23 @@ use super::*;
 /// A point in time that is late enough for the cluster to have gone idle.
 const IDLE_AT: Duration = Duration::from_secs(10);
 
+const NO_NODES: [usize; 0] = [];
+
 /// Returns an idle cluster in which one item has reached every node.
-fn idle_cluster(count: usize, windows: Windows) -> Cluster<i64> {
-    let mut cluster = Cluster::new(count, windows, 0);
-    cluster.publish(count - 1, 1);
+fn idle_cluster(node_count: usize, windows: Windows) -> Cluster<i64> {
+    let mut cluster = Cluster::new(node_count, windows, 0);
+    cluster.publish(node_count - 1, 1);
     cluster.run_until(IDLE_AT);
     cluster
 }
 
 impl Cluster<i64> {
     /// Restarts `restarted_nodes`, and permanently disconnects `down_nodes`.
-    fn crash_nodes(&mut self, restarted_nodes: &[usize], down_nodes: &[usize]) {
+    fn restart_and_disconnect(&mut self, restarted_nodes: &[usize], down_nodes: &[usize]) {
         for &node in restarted_nodes {
-            let (count, windows) = (self.nodes.len(), self.nodes[node].windows);
-            self.nodes[node] = StarNode::new(node, count, 8, windows, self.now);
+            let (node_count, windows) = (self.nodes.len(), self.nodes[node].windows);
+            let new_incarnation = 8;
+            self.nodes[node] = StarNode::new(node, node_count, new_incarnation, windows, self.now);
         }
         let down_nodes = down_nodes.to_vec();
         self.is_lost =
@@ -54,16 +57,17 @@ fn any_survivor_restores_all_restarted_nodes() {
                 continue;
             }
             let mut cluster = idle_cluster(5, windows);
-            cluster.crash_nodes(&restarted_nodes, &down_nodes);
+            cluster.restart_and_disconnect(&restarted_nodes, &down_nodes);
             // Allow extra time for each node that is down. A live node may choose such a node as its hub, and does not
             // move on until two requests have gone unanswered.
-            let bound = secs(4) + secs(4) * down_nodes.len() as u32;
-            cluster.run_until(IDLE_AT + bound);
+            let recovery_time_limit = secs(4) + secs(4) * down_nodes.len() as u32;
+            cluster.run_until(IDLE_AT + recovery_time_limit);
             let case = format!("{windows:?}: {restarted_nodes:?} restart, {down_nodes:?} are down");
-            assert_eq!(cluster.nodes_without_items(&down_nodes), [0; 0], "{case}");
+            assert_eq!(cluster.nodes_without_items(&down_nodes), NO_NODES, "{case}");
             if down_nodes.is_empty() {
                 cluster.run_until(secs(30));
-                assert!(!cluster.run_until(secs(1000)), "not silent: {case}");
+                let has_sent_messages = cluster.run_until(secs(1000));
+                assert!(!has_sent_messages, "not silent: {case}");
             }
         }
     }
@@ -76,11 +80,11 @@ fn restarted_hubs_and_successors_recover_in_a_two_level_cluster() {
     let first_group_and_next_hub: Vec<usize> = (0..11).collect();
     for restarted_nodes in [&[0, 1][..], &[0, 1, 50, 51], &first_group_and_next_hub] {
         let mut cluster = idle_cluster(100, WINDOWS);
-        cluster.crash_nodes(restarted_nodes, &[]);
+        cluster.restart_and_disconnect(restarted_nodes, &[]);
         cluster.run_until(IDLE_AT + secs(4));
         assert_eq!(
             cluster.nodes_without_items(&[]),
-            [0; 0],
+            NO_NODES,
             "{restarted_nodes:?}"
         );
     }
@@ -95,9 +99,9 @@ fn acknowledged_item_is_resent_after_hub_restart() {
     cluster.is_lost = Box::new(|_, _, to, _| to == 1 || to == 2);
     cluster.publish(3, 1);
     cluster.run_until(secs(6));
-    cluster.crash_nodes(&[0], &[]);
+    cluster.restart_and_disconnect(&[0], &[]);
     cluster.run_until(secs(10));
-    assert_eq!(cluster.nodes_without_items(&[]), [0; 0]);
+    assert_eq!(cluster.nodes_without_items(&[]), NO_NODES);
 }
 
 #[test]

@@ -157,7 +157,7 @@ impl Broker {
         in_sync.retain(|member| self.is_alive(*member, now));
         let candidate_members = self.join_candidates(shard_index, &in_sync, now);
         let shard = &mut self.shards[shard_index];
-        let (len, committed_len) = (shard.journal.len(), shard.journal.committed_len());
+        let (journal_len, committed_len) = (shard.journal.len(), shard.journal.committed_len());
         let Role::Leader(leader) = &mut shard.role else {
             return None;
         };
@@ -168,7 +168,7 @@ impl Broker {
             let progress = &leader.progress[member.node];
             match leader.joining.get(&member) {
                 None if progress.acked_version.is_some() && progress.acked >= committed_len => {
-                    leader.joining.insert(member, len);
+                    leader.joining.insert(member, journal_len);
                 }
                 Some(required_len) if progress.acked >= *required_len => in_sync.push(member),
                 _ => {}
@@ -209,8 +209,8 @@ impl Broker {
         if leader.node == self.me.node {
             return None;
         }
-        let has_restarted = self.links[leader.node].incarnation > leader.incarnation;
-        let leader_failed_at = if has_restarted {
+        let has_leader_restarted = self.links[leader.node].incarnation > leader.incarnation;
+        let leader_failed_at = if has_leader_restarted {
             self.links[leader.node].first_heard_at()
         } else {
             self.links[leader.node].dead_since(now)?
@@ -252,7 +252,7 @@ impl Broker {
             *node != self.me.node && link.acked_at() > leader_failed_at && !link.is_suspect(now)
         };
         let responsive_count = (0..self.shards.len()).filter(is_responsive).count();
-        (has_restarted || 1 + responsive_count >= self.settings.quorum())
+        (has_leader_restarted || 1 + responsive_count >= self.settings.quorum())
             .then(|| current_record.with_new_leader(self.me, in_sync))
     }
 

@@ -116,9 +116,9 @@ impl Broker {
     pub fn wake_at(&self) -> Instant {
         let links = self.links.iter().enumerate();
         let links = links.filter(|(node, _)| *node != self.me.node);
-        let links = links.map(|(_, link)| link.wake_at());
+        let link_deadlines = links.map(|(_, link)| link.wake_at());
         let retry_deadlines = self.shards.iter().flat_map(Shard::retry_deadlines);
-        links
+        link_deadlines
             .chain(retry_deadlines)
             .fold(self.membership_check_at, Instant::min)
     }
@@ -251,9 +251,10 @@ impl Broker {
         {
             requests.resolve(entry.number, entry.offset);
             let is_awaiting_reply = requests.awaits_leader_reply();
+            let made_progress = true;
             requests
                 .retry
-                .update(is_awaiting_reply, true, round_trip, now);
+                .update(is_awaiting_reply, made_progress, round_trip, now);
         }
     }
 

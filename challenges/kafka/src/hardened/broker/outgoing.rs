@@ -62,14 +62,15 @@ impl Broker {
             return None;
         }
         // Every batch repeats the unacknowledged offsets. For each offset, remember the first batch that carried it.
-        for (key, first_message_number) in &mut link.unacked_offsets {
-            *first_message_number = first_message_number.or(batch.number);
+        for (key, first_batch_number) in &mut link.unacked_offsets {
+            *first_batch_number = first_batch_number.or(batch.number);
             batch.offsets.insert(key.clone(), self.offsets[key]);
         }
         batch.reply_within_us = link
             .on_sent(now)
             .map(|reply_budget| reply_budget.as_micros() as u64);
-        link.update_offsets_retry(false, now);
+        let made_progress = false;
+        link.update_offsets_retry(made_progress, now);
         Some(batch)
     }
 
@@ -94,7 +95,7 @@ impl Broker {
 }
 
 impl Shard {
-    /// Adds the data that this shard has for `node` to `batch`. A leader sends journal entries to its followers. A
+    /// Extends `batch` with this shard's pending data for `node`. A leader sends journal entries to its followers. A
     /// follower sends its leader an acknowledgement, and forwards client requests.
     fn add_pending_data(
         &mut self,
@@ -112,7 +113,8 @@ impl Shard {
         match &mut self.role {
             Role::Leader(leader) => {
                 if leader.add_unsent_data(shard_index, node, leadership, &self.journal, batch) {
-                    leader.update_retry(node, leadership.version, false, round_trip, now);
+                    let made_progress = false;
+                    leader.update_retry(node, leadership.version, made_progress, round_trip, now);
                 }
             }
             Role::Follower(follower) if leadership.leader.node == node => {
@@ -123,7 +125,10 @@ impl Shard {
                 }
                 if let Some(forwarded_requests) = self.requests.take_unsent() {
                     batch.forwarded.push((shard_index, forwarded_requests));
-                    self.requests.retry.update(true, false, round_trip, now);
+                    let (has_unacked, made_progress) = (true, false);
+                    self.requests
+                        .retry
+                        .update(has_unacked, made_progress, round_trip, now);
                 }
             }
             Role::Follower(_) => {}

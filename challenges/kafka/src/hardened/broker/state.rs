@@ -70,10 +70,10 @@ impl Broker {
         for (key, log) in &mut logs {
             log.consumed = self.offsets.get(key).copied();
         }
-        let me = &nodes[self.me.node];
+        let my_id = &nodes[self.me.node];
         let led_logs = logs
             .iter()
-            .filter(|(_, log)| log.leader.as_ref() == Some(me));
+            .filter(|(_, log)| log.leader.as_ref() == Some(my_id));
         DisplayState {
             leads: led_logs.map(|(key, _)| key.clone()).collect(),
             logs,

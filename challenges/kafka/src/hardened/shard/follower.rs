@@ -120,7 +120,7 @@ mod tests {
 
     /// Creates a batch with the journal entries `from..end`, none of which the leader has committed. `joining` is true
     /// if a third node is about to become an in-sync replica.
-    fn append_entries(from: usize, end: usize, joining: bool) -> AppendEntries {
+    fn batch(from: usize, end: usize, joining: bool) -> AppendEntries {
         let entry = |position: usize| Entry {
             key: "a".into(),
             msg: position.into(),
@@ -142,9 +142,7 @@ mod tests {
     fn sole_in_sync_follower_commits_on_receipt() {
         let mut shard = sole_in_sync_follower();
         assert_eq!(
-            shard
-                .append_from_leader(append_entries(0, 2, false), FOLLOWER)
-                .len(),
+            shard.append_from_leader(batch(0, 2, false), FOLLOWER).len(),
             2
         );
     }
@@ -153,22 +151,14 @@ mod tests {
     /// batch from before the join arrives a second time. The duplicate must not commit the entry that was sent during
     /// the join.
     #[test]
-    fn retried_pre_join_batch_does_not_commit_later_entries() {
+    fn duplicate_batch_from_before_a_join_does_not_commit_later_entries() {
         let mut shard = sole_in_sync_follower();
         assert_eq!(
-            shard
-                .append_from_leader(append_entries(0, 1, false), FOLLOWER)
-                .len(),
+            shard.append_from_leader(batch(0, 1, false), FOLLOWER).len(),
             1
         );
-        assert_eq!(
-            shard.append_from_leader(append_entries(1, 2, true), FOLLOWER),
-            []
-        );
-        assert_eq!(
-            shard.append_from_leader(append_entries(0, 1, false), FOLLOWER),
-            []
-        );
+        assert_eq!(shard.append_from_leader(batch(1, 2, true), FOLLOWER), []);
+        assert_eq!(shard.append_from_leader(batch(0, 1, false), FOLLOWER), []);
         assert_eq!((shard.journal.len(), shard.journal.committed_len()), (2, 1));
     }
 
@@ -176,14 +166,9 @@ mod tests {
     #[test]
     fn late_batch_from_before_a_join_commits_only_its_own_entries() {
         let mut shard = sole_in_sync_follower();
+        assert_eq!(shard.append_from_leader(batch(0, 2, true), FOLLOWER), []);
         assert_eq!(
-            shard.append_from_leader(append_entries(0, 2, true), FOLLOWER),
-            []
-        );
-        assert_eq!(
-            shard
-                .append_from_leader(append_entries(0, 1, false), FOLLOWER)
-                .len(),
+            shard.append_from_leader(batch(0, 1, false), FOLLOWER).len(),
             1
         );
         assert_eq!((shard.journal.len(), shard.journal.committed_len()), (2, 1));

@@ -96,11 +96,11 @@ impl Elector {
     /// Records a vote or pre-vote, and returns whether this node now has a quorum. If the vote is for a different stage
     /// or term, ignores it and returns `false`.
     fn record_vote(&mut self, from: &NodeId, stage: Stage, term: Term) -> bool {
-        let majority = self.quorum();
+        let quorum_size = self.quorum();
         match &mut self.role {
             Role::Candidate(candidate) if (candidate.stage, candidate.term) == (stage, term) => {
                 candidate.supporters.insert(from.clone());
-                candidate.supporters.len() >= majority
+                candidate.supporters.len() >= quorum_size
             }
             _ => false,
         }

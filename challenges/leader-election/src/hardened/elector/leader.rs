@@ -91,10 +91,10 @@ impl Elector {
         // Each element is a recipient, and whether that recipient must reply.
         let renewals: Vec<(NodeId, bool)> = match pending_round_start {
             Some(round_started_at) => {
-                let is_missing =
+                let has_not_acked =
                     |peer: &NodeId| leader.acked_send_times.get(peer) < Some(&round_started_at);
-                let missing_peers = peers.into_iter().filter(is_missing);
-                missing_peers.map(|peer| (peer, true)).collect()
+                let peers_to_retry = peers.into_iter().filter(has_not_acked);
+                peers_to_retry.map(|peer| (peer, true)).collect()
             }
             None => {
                 let is_first_round = leader.round_started_at.replace(now).is_none();
@@ -109,10 +109,10 @@ impl Elector {
                     .collect()
             }
         };
-        for (peer, reply) in renewals {
+        for (peer, must_reply) in renewals {
             let renewal = Message::Renew {
                 sent_at_micros,
-                reply,
+                reply: must_reply,
             };
             self.send(&peer, renewal);
         }

@@ -71,7 +71,7 @@ fn grants_vote(elector: &mut Elector) -> bool {
 }
 
 #[test]
-fn leader_is_reported_until_lease_or_election_timeout_expires() {
+fn nodes_stop_reporting_a_leader_that_does_not_renew() {
     let electors = cluster();
     for elector in &electors {
         assert_eq!(elector.leader(ms(1999)), Some((node(0), 1)));
@@ -193,7 +193,7 @@ fn messages_from_self_or_unknown_nodes_are_ignored() {
 }
 
 #[test]
-fn undrained_output_is_bounded() {
+fn number_of_unsent_messages_is_bounded() {
     let [_, mut voter, _] = cluster();
     let renewal = Message::Renew {
         sent_at_micros: 0,
@@ -210,7 +210,7 @@ fn undrained_output_is_bounded() {
 /// A restart resets the leader's clock. An acknowledgement echoes the time at which the leader sent its renewal, so an
 /// acknowledgement from before the restart may look recent. Only its term shows that the acknowledgement is old.
 #[test]
-fn stale_term_ack_does_not_grant_lease() {
+fn ack_from_earlier_term_does_not_grant_lease() {
     let mut restarted_node = elector(0, (1, Some(node(0))), ms(0));
     let now = restarted_node.deadline();
     restarted_node.tick(now);

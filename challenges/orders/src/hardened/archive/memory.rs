@@ -17,9 +17,9 @@ type FileMap = BTreeMap<FileNumber, Arc<[u8]>>;
 /// The simulated disks of a cluster, one per node. Clones share the same files.
 #[derive(Clone, Default)]
 pub struct MemoryFiles {
-    nodes: Rc<RefCell<BTreeMap<String, FileMap>>>,
+    files_by_node: Rc<RefCell<BTreeMap<String, FileMap>>>,
     sync_time: Duration,
-    reads: Arc<AtomicU64>,
+    read_count: Arc<AtomicU64>,
 }
 
 impl MemoryFiles {
@@ -41,20 +41,27 @@ impl MemoryFiles {
 
     /// Returns the total number of reads so far, across all files.
     pub fn reads(&self) -> u64 {
-        self.reads.load(Ordering::Relaxed)
+        self.read_count.load(Ordering::Relaxed)
     }
 
     /// Returns the total size of a node's files, in bytes.
     pub fn bytes(&self, node: &str) -> usize {
-        let nodes = self.nodes.borrow();
-        let files = nodes.get(node).into_iter().flat_map(BTreeMap::values);
+        let files_by_node = self.files_by_node.borrow();
+        let files = files_by_node
+            .get(node)
+            .into_iter()
+            .flat_map(BTreeMap::values);
         files.map(|file| file.len()).sum()
     }
 
     /// Corrupts a node's files by calling `damage` on the contents of each file.
     pub fn damage(&self, node: &str, damage: impl Fn(&mut [u8])) {
-        let mut nodes = self.nodes.borrow_mut();
-        for file in nodes.entry(node.to_owned()).or_default().values_mut() {
+        let mut files_by_node = self.files_by_node.borrow_mut();
+        for file in files_by_node
+            .entry(node.to_owned())
+            .or_default()
+            .values_mut()
+        {
             let mut bytes = file.to_vec();
             damage(&mut bytes);
             *file = bytes.into();
@@ -70,8 +77,8 @@ pub struct NodeFiles {
 
 impl NodeFiles {
     fn with_files<T>(&self, update: impl FnOnce(&mut FileMap) -> T) -> T {
-        let mut nodes = self.cluster_files.nodes.borrow_mut();
-        update(nodes.entry(self.node.clone()).or_default())
+        let mut files_by_node = self.cluster_files.files_by_node.borrow_mut();
+        update(files_by_node.entry(self.node.clone()).or_default())
     }
 }
 
@@ -97,7 +104,7 @@ impl Files for NodeFiles {
         let bytes = bytes.ok_or_else(|| io::Error::from(ErrorKind::NotFound))?;
         Ok(Arc::new(MemoryFile {
             bytes,
-            reads: Arc::clone(&self.cluster_files.reads),
+            read_count: Arc::clone(&self.cluster_files.read_count),
         }))
     }
 
@@ -113,7 +120,7 @@ impl Files for NodeFiles {
 
 struct MemoryFile {
     bytes: Arc<[u8]>,
-    reads: Arc<AtomicU64>,
+    read_count: Arc<AtomicU64>,
 }
 
 impl ReadAt for MemoryFile {
@@ -122,7 +129,7 @@ impl ReadAt for MemoryFile {
     }
 
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()> {
-        self.reads.fetch_add(1, Ordering::Relaxed);
+        self.read_count.fetch_add(1, Ordering::Relaxed);
         let start = usize::try_from(offset).map_err(io::Error::other)?;
         let bytes = self.bytes.get(start..start + buffer.len());
         buffer.copy_from_slice(bytes.ok_or_else(|| io::Error::from(ErrorKind::UnexpectedEof))?);

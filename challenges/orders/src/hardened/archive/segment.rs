@@ -211,7 +211,7 @@ impl Segment {
     pub(super) fn items(&self) -> Items {
         Items {
             segment: self.clone(),
-            bucket: 0,
+            next_bucket: 0,
             items: Vec::new().into_iter(),
         }
     }
@@ -276,7 +276,7 @@ impl Segment {
 /// An iterator over the items of a segment. It reads one bucket at a time.
 pub(super) struct Items {
     segment: Segment,
-    bucket: u64,
+    next_bucket: u64,
     items: vec::IntoIter<Item>,
 }
 
@@ -288,14 +288,14 @@ impl Iterator for Items {
             if let Some(item) = self.items.next() {
                 return Some(Ok(item));
             }
-            if self.bucket == 1 << self.segment.bucket_bits {
+            if self.next_bucket == 1 << self.segment.bucket_bits {
                 return None;
             }
-            match self.segment.bucket_items(self.bucket) {
+            match self.segment.bucket_items(self.next_bucket) {
                 Ok(items) => self.items = items.into_iter(),
                 Err(e) => return Some(Err(e)),
             }
-            self.bucket += 1;
+            self.next_bucket += 1;
         }
     }
 }

@@ -41,10 +41,11 @@ fn add_records(archive: &mut Archive, records: &Model) {
     }
 }
 
-/// Generates between 1 and `count` random records. Each record belongs to one of two shards and has one of 1,000 keys.
-fn random_records(rng: &mut impl rand::Rng, count: usize) -> Model {
+/// Generates between 1 and `max_count` random records. Each record belongs to one of two shards and has one of 1,000
+/// keys.
+fn random_records(rng: &mut impl rand::Rng, max_count: usize) -> Model {
     let mut records = Model::new();
-    for _ in 0..rng.random_range(1..=count) {
+    for _ in 0..rng.random_range(1..=max_count) {
         let key = (
             rng.random_range(0..2),
             format!("order/o{}", rng.random_range(0..1000)),
@@ -113,7 +114,7 @@ fn unreferenced_segment_is_discarded_after_a_crash() {
     let mut archive = open(&files, &[]).expect("an empty archive opens");
     let model = records(0..300);
     add_records(&mut archive, &model);
-    let (referenced_segments, bytes) = (archive.segments(), files.bytes("n0"));
+    let (referenced_segments, referenced_bytes) = (archive.segments(), files.bytes("n0"));
     // Adding a second segment triggers a merge. The file of the first segment stays on disk, because the test does not
     // call `remove_replaced`.
     add_records(&mut archive, &records(200..700));
@@ -121,7 +122,11 @@ fn unreferenced_segment_is_discarded_after_a_crash() {
     assert_ne!(archive.segments(), referenced_segments);
     let archive = open(&files, &referenced_segments).expect("intact files");
     assert_matches_model(&archive, &model);
-    assert_eq!(files.bytes("n0"), bytes, "unreferenced files are removed");
+    assert_eq!(
+        files.bytes("n0"),
+        referenced_bytes,
+        "unreferenced files are removed"
+    );
 }
 
 #[test]
@@ -134,10 +139,10 @@ fn segment_count_and_lookup_reads_are_bounded() {
     }
     let segments = archive.segments().len();
     assert!(segments <= 8, "{segments} segments for 2,000 records");
-    let before = files.reads();
+    let reads_before = files.reads();
     assert_eq!(archive.get(0, "order/unknown").expect("intact files"), None);
     // A lookup takes two reads per segment, and a missing key is looked up in every segment.
-    assert_eq!(files.reads() - before, 2 * segments as u64);
+    assert_eq!(files.reads() - reads_before, 2 * segments as u64);
 }
 
 #[test]

@@ -357,10 +357,10 @@ impl Group {
     /// # Errors
     ///
     /// Returns an error if the archive cannot be read.
-    pub(super) fn order(&self, archive: &Archive, order: &str) -> io::Result<Option<Order>> {
-        let key = order_key(order);
+    pub(super) fn order(&self, archive: &Archive, order_id: &str) -> io::Result<Option<Order>> {
+        let key = order_key(order_id);
         if self.shard.holds(&key) {
-            return Ok(self.shard.order(order).cloned());
+            return Ok(self.shard.order(order_id).cloned());
         }
         let record = archive.get(self.id, &key)?;
         Ok(record.and_then(shop::Record::into_order))

@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn legacy_log_conflicts_with_lower_shard_count() {
+    fn log_without_a_layout_is_rejected_if_the_shard_count_is_too_low() {
         let groups = BTreeMap::from([(3, Persistent::default())]);
         assert_eq!(layout(4, &["n0"], 0).find_shard_conflict(&groups), None);
         let conflict = layout(3, &["n0"], 0).find_shard_conflict(&groups);

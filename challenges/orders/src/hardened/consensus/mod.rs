@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use glomers::prelude::*;
 use raft::{
-    AdmissionState, Config, Disk, Envelope, Outbound, Output as Work, Packet, Persistent, Raft,
-    ReadId, Rpc, Wal,
+    AdmissionState, Config, Disk, Envelope, Outbound, Output as RaftOutput, Packet, Persistent,
+    Raft, ReadId, Rpc, Wal,
 };
 use rand::RngExt;
 use tokio::sync::{Notify, oneshot};
@@ -195,8 +195,8 @@ impl Groups {
     /// Updates the list of spares that have joined, which is sorted by join time. The list only grows, so `joined`
     /// replaces the current list only if `joined` is longer.
     pub(crate) fn update_joined(&self, joined: Vec<NodeId>) {
-        let is_shorter = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
-        if !self.joined.borrow().as_ref().is_none_or(is_shorter) {
+        let is_outdated = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
+        if !self.joined.borrow().as_ref().is_none_or(is_outdated) {
             return;
         }
         let (now, mut groups) = (self.start.elapsed(), self.groups.borrow_mut());
@@ -241,21 +241,21 @@ impl Groups {
     async fn run_event_loop(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
         let mut next_tick_at = self.start;
         loop {
-            let is_tick = next_tick_at <= Instant::now();
-            if is_tick {
+            let is_tick_due = next_tick_at <= Instant::now();
+            if is_tick_due {
                 // The process may have been paused, for example by a fault. Yield, so that the messages that arrived
                 // during the pause are handled before the groups check their deadlines.
                 yield_now().await;
                 next_tick_at = Instant::now() + TICK_INTERVAL;
             }
-            let mut work = self.take_work(cx, is_tick)?;
-            let records = take_records(&mut work);
-            let messages = self.take_messages(&mut work, wal);
-            self.await_write(cx, wal.write(records)).await?;
-            self.send_packets(cx, messages);
+            let mut work = self.take_work(cx, is_tick_due)?;
+            let log_entries = take_records(&mut work);
+            let packets = self.take_packets(&mut work, wal);
+            self.await_write(cx, wal.write(log_entries)).await?;
+            self.send_packets(cx, packets);
             self.apply(work)?;
             cx.show(|| self.display_state());
-            if wal.should_compact() || is_tick && self.has_many_idle_records() {
+            if wal.should_compact() || is_tick_due && self.has_many_idle_records() {
                 self.compact(cx, wal).await?;
             }
             tokio::select! {
@@ -311,19 +311,19 @@ impl Groups {
     ///
     /// Also adds each group's *admission state* to the next log write. That state says whether the replica may vote. A
     /// replica that has lost its disk must not vote.
-    fn take_messages(
+    fn take_packets(
         &self,
-        work: &mut [(ShardId, Work<Command>)],
+        work: &mut [(ShardId, RaftOutput<Command>)],
         wal: &mut Wal,
     ) -> Vec<(ShardId, Packets)> {
         let mut groups = self.groups.borrow_mut();
-        let mut messages = Vec::new();
+        let mut packets = Vec::new();
         for (shard, work) in work {
-            let group = groups.get_mut(shard).expect("groups do not leave a node");
+            let group = groups.get_mut(shard).expect("a node never removes a group");
             wal.store_admission_state(*shard, group.admission_state());
-            messages.push((*shard, group.take_messages(work)));
+            packets.push((*shard, group.take_messages(work)));
         }
-        messages
+        packets
     }
 
     /// Sends the packets of all groups. A leader attaches its sleep request, if it has one, to every packet for a
@@ -352,21 +352,27 @@ impl Groups {
 
     /// Takes each group's pending *work*, which is its Raft output: the entries to persist, the packets to send and the
     /// entries to apply.
-    fn take_work(&self, cx: &Context, is_tick: bool) -> io::Result<Vec<(ShardId, Work<Command>)>> {
+    fn take_work(
+        &self,
+        cx: &Context,
+        is_tick_due: bool,
+    ) -> io::Result<Vec<(ShardId, RaftOutput<Command>)>> {
         let (now, archive) = (self.start.elapsed(), self.archive.borrow());
         let mut work = Vec::new();
         for (shard, group) in &mut *self.groups.borrow_mut() {
-            let group_work = group.take_work(now, is_tick, &archive, |text| cx.log(text))?;
+            let group_work = group.take_work(now, is_tick_due, &archive, |text| cx.log(text))?;
             work.extend(group_work.map(|work| (*shard, work)));
         }
         Ok(work)
     }
 
-    fn apply(&self, work: Vec<(ShardId, Work<Command>)>) -> io::Result<()> {
+    fn apply(&self, work: Vec<(ShardId, RaftOutput<Command>)>) -> io::Result<()> {
         let (now, archive) = (self.start.elapsed(), self.archive.borrow());
         let mut groups = self.groups.borrow_mut();
         for (shard, work) in work {
-            let group = groups.get_mut(&shard).expect("groups do not leave a node");
+            let group = groups
+                .get_mut(&shard)
+                .expect("a node never removes a group");
             group.apply(now, &archive, work)?;
         }
         Ok(())
@@ -401,10 +407,12 @@ impl Replicas for Groups {
         group.map(|group| view(group.shard()))
     }
 
-    fn order(&self, shard: ShardId, order: &str) -> Result<Option<Order>> {
+    fn order(&self, shard: ShardId, order_id: &str) -> Result<Option<Order>> {
         let (groups, archive) = (self.groups.borrow(), self.archive.borrow());
         let group = groups.get(&shard).filter(|group| group.is_member());
-        let result = group.ok_or_else(no_replica_error)?.order(&archive, order);
+        let result = group
+            .ok_or_else(no_replica_error)?
+            .order(&archive, order_id);
         result.map_err(|e| Error::crash(format!("the archive cannot be read: {e}")))
     }
 

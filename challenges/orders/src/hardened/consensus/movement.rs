@@ -104,13 +104,13 @@ impl Movement {
             }
             return None;
         }
-        match self.longest_silent_voter(raft) {
-            Some((silent_voter, silence)) if raft.voters().len() >= size => {
-                raft.remove_voter(&silent_voter).ok()?;
+        match self.longest_unresponsive_voter(raft) {
+            Some((unresponsive_voter, silence)) if raft.voters().len() >= size => {
+                raft.remove_voter(&unresponsive_voter).ok()?;
                 self.retry_times
-                    .insert(silent_voter.clone(), now + RETRY_AFTER);
+                    .insert(unresponsive_voter.clone(), now + RETRY_AFTER);
                 Some(format!(
-                    "removing voter {silent_voter}, unresponsive for {silence:?}"
+                    "removing voter {unresponsive_voter}, unresponsive for {silence:?}"
                 ))
             }
             _ => {
@@ -123,27 +123,28 @@ impl Movement {
     /// Returns the nodes that should hold the shard: the highest-ranked nodes that this leader considers
     /// responsive.
     fn target_voters(&self, raft: &Raft<Command>, ranking: &Ranking) -> Ranking {
-        let is_responsive =
-            |node: &&NodeId| !self.retry_times.contains_key(*node) && !self.is_silent(raft, node);
+        let is_responsive = |node: &&NodeId| {
+            !self.retry_times.contains_key(*node) && !self.is_unresponsive_voter(raft, node)
+        };
         let responsive = ranking.iter().filter(is_responsive);
         responsive.take(target_size(ranking)).cloned().collect()
     }
 
     /// Returns whether `node` is a voter that has not replied for at least `replace_after`.
-    fn is_silent(&self, raft: &Raft<Command>, voter: &NodeId) -> bool {
-        let silence = raft.time_since_last_reply(voter).unwrap_or_default();
-        raft.is_voter(voter) && self.replace_after.is_some_and(|limit| silence >= limit)
+    fn is_unresponsive_voter(&self, raft: &Raft<Command>, node: &NodeId) -> bool {
+        let silence = raft.time_since_last_reply(node).unwrap_or_default();
+        raft.is_voter(node) && self.replace_after.is_some_and(|limit| silence >= limit)
     }
 
     /// Returns the voter that has been unresponsive the longest, and the time since its last reply. Returns `None` if
     /// all voters are responsive.
-    fn longest_silent_voter(&self, raft: &Raft<Command>) -> Option<(NodeId, Duration)> {
-        let silent_voters = raft
+    fn longest_unresponsive_voter(&self, raft: &Raft<Command>) -> Option<(NodeId, Duration)> {
+        let unresponsive_voters = raft
             .voters()
             .iter()
-            .filter(|voter| self.is_silent(raft, voter));
+            .filter(|voter| self.is_unresponsive_voter(raft, voter));
         let silence = |voter: &NodeId| raft.time_since_last_reply(voter).unwrap_or_default();
-        let voter = silent_voters.max_by_key(|voter| silence(voter))?;
+        let voter = unresponsive_voters.max_by_key(|voter| silence(voter))?;
         Some((voter.clone(), silence(voter)))
     }
 }

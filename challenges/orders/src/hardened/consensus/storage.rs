@@ -16,7 +16,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use raft::{Disk, NODE_REPLACEMENT_HINT, Output as Work, Persistent, Record, Wal};
+use raft::{Disk, NODE_REPLACEMENT_HINT, Output as RaftOutput, Persistent, Record, Wal};
 use serde::{Deserialize, Serialize};
 
 use super::Groups;
@@ -50,7 +50,7 @@ pub(super) struct Recovered {
 }
 
 /// Reads the log file and opens the archive segments that it lists. Prints a warning if the last write was torn.
-/// `log_bytes_min` is the size below which the log is not compacted.
+/// `min_compaction_bytes` is the size below which the log is not compacted.
 ///
 /// # Errors
 ///
@@ -61,7 +61,7 @@ pub(super) fn recover(
     disk: impl Disk,
     files: impl Files,
     layout: &Layout,
-    log_bytes_min: u64,
+    min_compaction_bytes: u64,
 ) -> Result<Recovered> {
     let mut groups: BTreeMap<ShardId, Persistent<Command>> = BTreeMap::new();
     let mut segments = Vec::new();
@@ -93,7 +93,7 @@ pub(super) fn recover(
         )));
     }
     let archive = Archive::open(Rc::new(files), &segments).map_err(to_error)?;
-    let (mut wal, warning) = log.open(log_bytes_min)?;
+    let (mut wal, warning) = log.open(min_compaction_bytes)?;
     wal.store_settings(serde_json::to_value(layout)?);
     if let Some(warning) = warning {
         cx.log(&warning);
@@ -110,10 +110,10 @@ pub(super) fn recover(
 pub(super) type MergeResult = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
 
 /// Removes the pending log writes from each group's Raft output, and returns them.
-pub(super) fn take_records(work: &mut [(ShardId, Work<Command>)]) -> Vec<NodeRecord> {
+pub(super) fn take_records(outputs: &mut [(ShardId, RaftOutput<Command>)]) -> Vec<NodeRecord> {
     let mut node_records = Vec::new();
-    for (shard, work) in work {
-        let records = std::mem::take(&mut work.records).into_iter();
+    for (shard, output) in outputs {
+        let records = std::mem::take(&mut output.records).into_iter();
         node_records.extend(records.map(|record| NodeRecord::Group(*shard, record)));
     }
     node_records

@@ -115,13 +115,13 @@ impl raft::Command for Command {
     fn size_bytes(&self) -> usize {
         match self {
             Self::Begin(form) | Self::Reserve(form) => {
-                let line_count: usize = form
+                let product_count: usize = form
                     .parts
                     .iter()
                     .map(|(_, quantities)| quantities.len())
                     .sum();
                 // These sizes are estimates. Raft uses them only to limit the size of messages.
-                96 + 24 * line_count
+                96 + 24 * product_count
             }
             _ => 64,
         }

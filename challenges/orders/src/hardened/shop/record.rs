@@ -60,7 +60,7 @@ impl Command {
         match self {
             Self::Restock { restock, .. } => restock_key(restock),
             Self::Join { node } => ["node/", node].concat(),
-            Self::Begin(form) | Self::Reserve(form) => order_key(&form.order),
+            Self::Begin(order_form) | Self::Reserve(order_form) => order_key(&order_form.order),
             Self::Settle { order, .. } | Self::Decide { order, .. } | Self::Pay { order, .. } => {
                 order_key(order)
             }

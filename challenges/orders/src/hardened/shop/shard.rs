@@ -275,9 +275,9 @@ impl Shard {
         self.records.get(&order_key(order))?.part
     }
 
-    fn set_part_state(&mut self, order: &str, part: PartState) {
+    fn set_part_state(&mut self, order: &str, state: PartState) {
         let record = self.records.entry(order_key(order)).or_default();
-        record.part = Some(part);
+        record.part = Some(state);
     }
 
     /// Returns an order, and creates it if necessary. This shard must be the order's home shard.

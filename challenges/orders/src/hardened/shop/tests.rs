@@ -29,8 +29,8 @@ fn shard_with_stock(quantity: u64) -> Shard {
     shard
 }
 
-fn restock(shard: &mut Shard, restock: &str, quantity: u64) {
-    let (restock, product) = (restock.to_owned(), "p".to_owned());
+fn restock(shard: &mut Shard, restock_id: &str, quantity: u64) {
+    let (restock, product) = (restock_id.to_owned(), "p".to_owned());
     shard.apply(&Command::Restock {
         restock,
         product,
@@ -121,11 +121,11 @@ fn reserved_order_stays_open_until_it_is_settled() {
 }
 
 #[test]
-fn single_shard_order_sells_before_it_is_settled() {
+fn single_shard_order_takes_stock_before_it_is_settled() {
     let mut shard = shard_with_stock(2);
-    let order = order_form("o1", 0, &[(1, 2)]);
+    let form = order_form("o1", 0, &[(1, 2)]);
     for _ in 0..2 {
-        let output = shard.apply(&Command::Reserve(Rc::clone(&order)));
+        let output = shard.apply(&Command::Reserve(Rc::clone(&form)));
         assert_eq!(output, Output::Reserved(true));
         assert_eq!(shard.product("p").stock, 0);
         assert!(shard.open_order("o1").is_some());
@@ -149,8 +149,8 @@ fn home_shard_decides_local_order_in_one_command() {
 #[test]
 fn home_shard_keeps_order_open_until_it_is_decided() {
     let mut shard = shard_with_stock(5);
-    let order = order_form("o", 1, &[(1, 3), (2, 1)]);
-    let begin = Command::Begin(order);
+    let form = order_form("o", 1, &[(1, 3), (2, 1)]);
+    let begin = Command::Begin(form);
     assert_eq!(shard.apply(&begin), Output::Reserved(true));
     settle(&mut shard, "o", true);
     assert!(shard.open_order("o").is_some());
@@ -183,14 +183,14 @@ fn first_held_payment_is_applied_after_acceptance() {
 fn random_command(rng: &mut impl rand::Rng) -> Command {
     let mut id = |kind: char, count: u32| format!("{kind}{}", rng.random_range(0..count));
     let (order, payment, restock) = (id('o', 12), id('y', 3), id('r', 12));
-    let number: u64 = order[1..].parse().expect("a number");
+    let order_number: u64 = order[1..].parse().expect("a number");
     // The same order ID must always have the same parts.
-    let parts = match number % 3 {
-        0 => vec![(1, 1 + number % 2)],
+    let parts = match order_number % 3 {
+        0 => vec![(1, 1 + order_number % 2)],
         1 => vec![(1, 1), (2, 1)],
         _ => vec![(2, 1)],
     };
-    let home = 1 + (number % 2) as ShardId;
+    let home = 1 + (order_number % 2) as ShardId;
     let accepted = rng.random_bool(0.7);
     match rng.random_range(0..6) {
         0 => Command::Restock {

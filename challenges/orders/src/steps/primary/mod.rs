@@ -161,7 +161,7 @@ impl PrimaryBackup {
     /// Handles a message from another node. Returns the reply, if there is one.
     pub(crate) async fn receive(&self, cx: &Context, message: Message) -> Option<Answer> {
         let sender = NodeId::from(cx.sender());
-        self.record_heartbeat(&sender);
+        self.record_message_from(&sender);
         match message {
             Message::Alive => None,
             Message::Copy { shard } => Some(Answer::State(self.state_for_backup(cx, shard))),
@@ -181,7 +181,7 @@ impl PrimaryBackup {
         }
     }
 
-    fn record_heartbeat(&self, node: &NodeId) {
+    fn record_message_from(&self, node: &NodeId) {
         let mut last_heard = self.0.last_heard.borrow_mut();
         last_heard.insert(node.clone(), Instant::now());
     }
@@ -265,8 +265,8 @@ impl PrimaryBackup {
     /// is suspected of having crashed.
     pub(crate) async fn replicate(&self, cx: &Context, executed: &ExecutedCommand) {
         let request = OutgoingMessage::Primary(executed.message.clone());
-        let live_backups = self.other_members(cx, executed.shard);
-        let live_backups = live_backups.filter(|node| self.is_live(node));
+        let backups = self.other_members(cx, executed.shard);
+        let live_backups = backups.filter(|node| self.is_live(node));
         let calls =
             live_backups.map(|node| (node, cx.call_within(REPLICATION_TIMEOUT, node, &request)));
         let calls: Vec<_> = calls.collect();
@@ -304,7 +304,7 @@ impl Replicas for PrimaryBackup {
             replica.become_primary(cx.rng().random());
             (replica.execute(&command), replica.version())
         };
-        let (reply_sender, outcome) = oneshot::channel();
+        let (reply_sender, output_receiver) = oneshot::channel();
         let executed = ExecutedCommand {
             message: Message::Execute {
                 shard,
@@ -316,7 +316,7 @@ impl Replicas for PrimaryBackup {
             reply_sender,
         };
         self.0.step.replicate_and_reply(self, executed, cx);
-        Some(outcome)
+        Some(output_receiver)
     }
 
     fn read(&self, cx: &Context, shard: ShardId) -> Option<oneshot::Receiver<()>> {
@@ -342,10 +342,10 @@ impl Replicas for PrimaryBackup {
 
     fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>> {
         let replicas = self.0.replicas.borrow();
-        let led_replicas = replicas
+        let primary_replicas = replicas
             .iter()
             .filter(|(shard, _)| self.is_primary_of(cx, **shard));
-        led_replicas
+        primary_replicas
             .flat_map(|(_, replica)| replica.shard().open_orders().cloned())
             .collect()
     }

@@ -40,7 +40,7 @@ pub struct Invariants {
     /// The committed configurations.
     pub configurations: BTreeMap<Index, Voters>,
     /// For each read, the highest index that any server had reported as committed before the read started.
-    reads: BTreeMap<ReadId, Index>,
+    min_read_indices: BTreeMap<ReadId, Index>,
 }
 
 impl Invariants {
@@ -52,7 +52,8 @@ impl Invariants {
     /// Records a read that is about to start.
     pub fn record_read(&mut self, id: ReadId) {
         let last_committed = self.committed.keys().next_back().copied();
-        self.reads.insert(id, last_committed.unwrap_or(0));
+        self.min_read_indices
+            .insert(id, last_committed.unwrap_or(0));
     }
 
     /// Checks server `i` and its output after a step.
@@ -93,7 +94,7 @@ impl Invariants {
             server.applied_index
         );
         for (id, index) in &output.reads {
-            let required_index = self.reads[id];
+            let required_index = self.min_read_indices[id];
             assert!(
                 *index >= required_index,
                 "read {id} misses what was committed up to {required_index}"

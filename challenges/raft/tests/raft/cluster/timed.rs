@@ -61,9 +61,9 @@ impl TimedCluster {
     }
 
     /// Proposes a command to the leader.
-    pub fn write(&mut self, name: &str) {
+    pub fn write(&mut self, command: &str) {
         let leader = self.leader().expect("there is a leader");
-        let result = self.cluster.raft(leader).propose(Op(name.to_owned()));
+        let result = self.cluster.raft(leader).propose(Op(command.to_owned()));
         result.expect("the server is the leader");
     }
 

@@ -47,8 +47,8 @@ impl SimulatedCluster {
         self.pending_sends.retain_mut(|(key, msg, receiver)| {
             let outcome = receiver.try_recv();
             if let Ok(offset) = outcome {
-                let log = acked_messages.entry(key.clone()).or_default();
-                let previous_msg = log.insert(offset, *msg);
+                let msgs_by_offset = acked_messages.entry(key.clone()).or_default();
+                let previous_msg = msgs_by_offset.insert(offset, *msg);
                 assert_eq!(previous_msg, None, "offset {offset} was acknowledged twice");
             }
             outcome == Err(TryRecvError::Empty)
@@ -85,13 +85,13 @@ impl SimulatedCluster {
                 assert!(shard.requests.is_empty(), "n{node}, shard {shard_index}");
                 assert!(broker.wake_at() > self.now);
             }
-            for (key, log) in &self.acked_messages {
+            for (key, msgs_by_offset) in &self.acked_messages {
                 let start_offsets = BTreeMap::from([(key.as_str().into(), 0)]);
                 let polled_messages = broker
                     .poll(&start_offsets)
                     .remove(key.as_str())
                     .unwrap_or_default();
-                for (offset, msg) in log.range(..polled_messages.len() as u64) {
+                for (offset, msg) in msgs_by_offset.range(..polled_messages.len() as u64) {
                     assert_eq!(
                         polled_messages[*offset as usize],
                         (*offset, (*msg).into()),

@@ -134,9 +134,9 @@ impl SimulatedCluster {
         }
     }
 
-    /// Advances time by one millisecond. For each node, `send_rate` is the probability that a client sends it a message
-    /// in this step.
-    pub fn step(&mut self, send_rate: f64) {
+    /// Advances time by one millisecond. For each node, `send_probability` is the probability that a client sends it a
+    /// message in this step.
+    pub fn step(&mut self, send_probability: f64) {
         self.now += Duration::from_millis(1);
         self.inject_faults();
         for node in 0..self.brokers.len() {
@@ -146,7 +146,7 @@ impl SimulatedCluster {
                 broker.start(self.incarnations[node], self.now);
                 self.brokers[node] = Some(broker);
             }
-            if self.rng.random_bool(send_rate) {
+            if self.rng.random_bool(send_probability) {
                 self.submit_random_message(node);
             }
             if let Some(broker) = &mut self.brokers[node]

@@ -113,7 +113,7 @@ fn follower_ignores_entries_from_wrong_leader_or_epoch() {
 }
 
 #[test]
-fn follower_answers_only_stale_acks_with_leadership_record() {
+fn follower_replies_with_leadership_record_only_if_ack_is_stale() {
     let mut n0 = SingleBroker::start(0, 3);
     let new_record = n0
         .leadership()

@@ -47,7 +47,7 @@ const JOIN_FAULTS: FaultRates = FaultRates {
 };
 
 /// How long faults are injected, in simulated time.
-const FAULT_PERIOD_MS: u64 = 20_000;
+const FAULT_DURATION_MS: u64 = 20_000;
 
 /// For each seed, runs the cluster with faults, then stops the faults and checks that the replicas converge.
 /// `send_rate` is the probability per millisecond that a node gets a client request. The environment variable
@@ -59,7 +59,7 @@ fn assert_replicas_agree(nodes: usize, replicas: usize, rates: FaultRates, send_
     for seed in 0..seed_count {
         eprintln!("seed {seed}");
         let mut cluster = SimulatedCluster::new(seed, nodes, replicas, rates);
-        for _ in 0..FAULT_PERIOD_MS {
+        for _ in 0..FAULT_DURATION_MS {
             cluster.step(send_rate);
         }
         cluster.assert_converges();

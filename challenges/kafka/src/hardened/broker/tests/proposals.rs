@@ -39,8 +39,9 @@ fn out_of_sync_broker(now: Instant) -> Broker {
         replicas: 2,
         ..Settings::default()
     };
-    let mut broker = Broker::new(2, 3, settings);
-    broker.start(1, now);
+    let (node, node_count, incarnation) = (2, 3, 1);
+    let mut broker = Broker::new(node, node_count, settings);
+    broker.start(incarnation, now);
     broker
 }
 
@@ -63,7 +64,7 @@ fn proposal_is_retried_after_a_lin_kv_error() {
 
 /// A new proposal has replaced an old one. When the old proposal's outcome arrives, the new proposal must stay pending.
 #[test]
-fn late_outcome_does_not_clear_a_later_proposal() {
+fn outcome_of_old_proposal_does_not_clear_new_proposal() {
     let mut now = Instant::now();
     let mut broker = out_of_sync_broker(now);
     let first_proposal = next_proposal(&mut broker, &mut now);

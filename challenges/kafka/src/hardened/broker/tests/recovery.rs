@@ -42,7 +42,7 @@ fn offset_committed_before_startup_is_replicated() {
 /// `n1` learns a committed offset from `n0`. It must relay the offset to `n2` in its next heartbeat, but must not send
 /// the offset back to `n0`.
 #[test]
-fn next_heartbeat_relays_offset_to_all_but_its_sender() {
+fn offset_is_relayed_by_next_heartbeat_but_not_sent_back() {
     for (node, is_relayed) in [(0, false), (2, true)] {
         let mut n1 = SingleBroker::start(1, 3);
         // Let 50 ms pass, during which both peers respond.
@@ -69,7 +69,7 @@ fn next_heartbeat_relays_offset_to_all_but_its_sender() {
 /// `n0` learns from lin-kv that `n1` is the new leader. `n1` then restarts and loses its data. Only `n2` is in sync and
 /// can take over, so `n0` must send the new leadership record to `n2`.
 #[test]
-fn leadership_record_is_sent_to_successors_when_leader_dies() {
+fn leadership_record_is_sent_to_in_sync_replica_when_leader_restarts() {
     let mut n0 = SingleBroker::start(0, 3);
     let new_record = n0
         .leadership()
@@ -78,7 +78,8 @@ fn leadership_record_is_sent_to_successors_when_leader_dies() {
     // This batch comes from the second incarnation of `n1`, which shows that `n1` has restarted.
     n0.receive(1, empty_batch(2));
     let batches = n0.batches_sent_within(1100, 2);
-    let announcement = (0, new_record);
+    let shard = 0;
+    let announcement = (shard, new_record);
     assert!(
         batches
             .iter()

@@ -55,7 +55,7 @@ fn takeovers_after_leader_restart_are_staggered() {
 /// `n1` takes over while `n0` and `n2` are silent. The two silent nodes must stay in the in-sync set. Without them,
 /// `n1` would hold the only replica of the committed entries.
 #[test]
-fn takeover_keeps_silent_members_needed_for_quorum() {
+fn takeover_keeps_silent_replicas_if_too_few_others_remain() {
     let record = SingleBroker::start(1, 4)
         .run_until_proposal(5000, &[3])
         .expect("n1 takes over, because n3 replies and can become its follower");
@@ -93,7 +93,7 @@ fn isolated_leader_does_not_remove_followers() {
 }
 
 #[test]
-fn only_changed_records_are_logged() {
+fn new_record_is_logged_but_initial_record_is_not() {
     let mut n2 = SingleBroker::start(2, 3);
     assert!(n2.broker.take_log_lines().is_empty());
     let new_record = n2
