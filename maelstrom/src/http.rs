@@ -178,7 +178,7 @@ impl Server {
                 continue;
             };
             // Each connection's thread holds a clone of `site`, so the reference count tracks the open connections.
-            while Arc::strong_count(&site) as u64 > connections_max() {
+            while Arc::strong_count(&site) as u64 > connection_limit() {
                 thread::sleep(RETRY_INTERVAL);
             }
             let site = Arc::clone(&site);
@@ -191,7 +191,7 @@ impl Server {
 
 /// Returns the maximum number of open connections. Connections may use at most half of the process's file descriptors,
 /// because request handlers need descriptors too.
-fn connections_max() -> u64 {
+fn connection_limit() -> u64 {
     let file_limit = getrlimit(Resource::Nofile).current;
     file_limit.map_or(CONNECTIONS_MAX, |file_limit| {
         (file_limit / 2).clamp(1, CONNECTIONS_MAX)

@@ -18,7 +18,7 @@
 //!
 //! impl Model for Counter {
 //!     type State = i64;
-//!     type Op = (i64, Option<i64>); // (amount to add, sum in the response or None if there was no response)
+//!     type Op = (i64, Option<i64>); // (delta, returned sum); the sum is None if there was no response
 //!
 //!     fn initial(&self) -> i64 { 0 }
 //!

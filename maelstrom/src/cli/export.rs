@@ -16,7 +16,7 @@ use crate::report::RunDirectory;
 #[derive(Args)]
 pub(super) struct ExportOptions {
     /// What to print
-    record: Record,
+    record: ExportKind,
 
     /// The directory of the run
     #[arg(default_value = "store/latest")]
@@ -24,7 +24,7 @@ pub(super) struct ExportOptions {
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-enum Record {
+enum ExportKind {
     /// Every operation in the history.jsonl format, plus its exact EDN under the key "edn"
     History,
     /// Every state that a node reported, in full (version 1 of the states.jsonl format)
@@ -43,8 +43,8 @@ pub(super) fn run(options: &ExportOptions) -> Result<u8> {
         eprint_line(format_args!("warning: {warning}"));
     }
     match options.record {
-        Record::History => print_lines(run.history()?.iter().map(Operation::json_line)),
-        Record::States => print_lines(run.states()?.version_1_lines()),
+        ExportKind::History => print_lines(run.history()?.iter().map(Operation::json_line)),
+        ExportKind::States => print_lines(run.states()?.version_1_lines()),
     }
     Ok(0)
 }

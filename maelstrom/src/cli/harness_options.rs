@@ -60,13 +60,13 @@ impl HarnessOptions {
     ///
     /// Returns an error if `--topology` is set but no task runs the broadcast workload.
     pub fn apply(&self, tasks: Vec<Task>) -> Result<Vec<Task>> {
-        let has_topology = |task: &Task| task.config.workload() == "broadcast";
+        let is_broadcast = |task: &Task| task.config.workload() == "broadcast";
         ensure!(
-            self.topology.is_none() || tasks.iter().any(has_topology),
+            self.topology.is_none() || tasks.iter().any(is_broadcast),
             "--topology applies only to broadcast, which none of these tests runs"
         );
         let apply_to_task = |task: Task| {
-            let topology = self.topology.filter(|_| has_topology(&task));
+            let topology = self.topology.filter(|_| is_broadcast(&task));
             task.with_overrides(TestConfig {
                 simulate: self.simulate,
                 seeds: self.seeds.clone(),

@@ -7,10 +7,10 @@ use anyhow::Result;
 use super::console::print;
 use super::usage_error;
 use crate::report::anomalies;
-use crate::service::NAMES;
+use crate::service;
 use crate::spec::own_program_name;
 use crate::workload::Workloads;
-use eddy_bench::names::unknown;
+use eddy_bench::names::unknown as unknown_name_message;
 
 /// The documentation page for the built-in services.
 const SERVICES_PAGE: &str = include_str!("../../docs/services.md");
@@ -82,8 +82,12 @@ pub(super) fn print_services(name: Option<&str>) -> Result<u8> {
         print(SERVICES_PAGE.trim_end());
         return Ok(0);
     };
-    if !NAMES.contains(&name) {
-        return Err(usage_error(unknown("service", name, &NAMES)));
+    if !service::NAMES.contains(&name) {
+        return Err(usage_error(unknown_name_message(
+            "service",
+            name,
+            &service::NAMES,
+        )));
     }
     print(service_documentation(name).trim_end());
     Ok(0)
@@ -117,8 +121,8 @@ mod tests {
 
     #[test]
     fn every_service_is_documented() {
-        for service in NAMES {
-            let text = service_documentation(service);
+        for name in service::NAMES {
+            let text = service_documentation(name);
             assert!(text.lines().count() > 5, "{text}");
             assert!(text.contains("| request | reply |"), "{text}");
         }

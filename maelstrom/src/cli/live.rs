@@ -67,7 +67,7 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         at,
     } = options;
     let (config, reporting) = args.into_parts();
-    reject_batch_options(&config, &reporting).map_err(usage_error)?;
+    reject_unsupported_options(&config, &reporting).map_err(usage_error)?;
     if from.is_none() && config.bin.is_none() {
         return challenge::run(&config, port, workbench).map_err(usage_error);
     }
@@ -75,8 +75,8 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         Some((from, at)) => resume_config(config, &from, at).map_err(usage_error)?,
         None => (config, None),
     };
-    let options = with_default_model(config);
-    let spec = options
+    let config = with_default_consistency_model(config);
+    let spec = config
         .resolve(workbench)
         .and_then(validate_for_live)
         .map_err(usage_error)?;
@@ -172,9 +172,9 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
 
 /// Makes read committed the default consistency model for `txn-rw-register`, because challenge 6c requires that model.
 /// Maelstrom's default model is too strong for any totally available program.
-fn with_default_model(mut options: TestConfig) -> TestConfig {
-    if options.workload() == "txn-rw-register" {
-        let models = options
+fn with_default_consistency_model(mut config: TestConfig) -> TestConfig {
+    if config.workload() == "txn-rw-register" {
+        let models = config
             .workload_options
             .entry(CONSISTENCY_MODELS_OPTION.to_owned());
         models.or_insert_with(|| {
@@ -182,13 +182,13 @@ fn with_default_model(mut options: TestConfig) -> TestConfig {
             "read-committed".to_owned()
         });
     }
-    options
+    config
 }
 
 /// Adjusts the options that `eddy live` inherits from `eddy test`: hides the unsupported ones, and changes some
 /// defaults and help texts.
 pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
-    let unused_options = [
+    let unsupported_options = [
         "test_count",
         "shrink",
         "shrink_for",
@@ -198,7 +198,7 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         "preempt",
         "shrunk",
     ];
-    unused_options
+    unsupported_options
         .into_iter()
         .fold(command, |command, name| command.mut_arg(name, |option| option.hide(true)))
         .mut_arg("time_limit", |limit| {
@@ -228,15 +228,18 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         .mut_arg("workload", |workload| workload.help("The workload"))
 }
 
-/// Rejects the `eddy test` options that a live cluster does not support. Most of them concern batches of runs.
-fn reject_batch_options(options: &TestConfig, reporting: &Reporting) -> Result<(), &'static str> {
-    if options.seeds.is_some() || options.swarm || options.shrunk.is_some() {
+/// Rejects the `eddy test` options that a live cluster does not support.
+fn reject_unsupported_options(
+    config: &TestConfig,
+    reporting: &Reporting,
+) -> Result<(), &'static str> {
+    if config.seeds.is_some() || config.swarm || config.shrunk.is_some() {
         return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
     }
-    if options.preempt {
+    if config.preempt {
         return Err("--preempt is an option of eddy test, not of eddy live");
     }
-    if options.test_count.is_some_and(|count| count > 1)
+    if config.test_count.is_some_and(|count| count > 1)
         || reporting.shrink
         || reporting.shrink_for.is_some()
         || reporting.junit.is_some()
@@ -269,9 +272,11 @@ fn validate_for_live(spec: TestSpec) -> Result<TestSpec, String> {
 /// Returns the body of an example request, preferably one without side effects.
 fn example_request(spec: &TestSpec) -> Body {
     let requests = spec.workload.requests();
-    let request_without_fields = requests.iter().find(|spec| spec.fields.is_empty());
+    let request_without_fields = requests
+        .iter()
+        .find(|request_spec| request_spec.fields.is_empty());
     let request = request_without_fields
         .or(requests.last())
-        .map(|spec| &spec.request);
+        .map(|request_spec| &request_spec.request);
     request.map_or_else(|| r#"{"type":"read"}"#.into(), body_text)
 }

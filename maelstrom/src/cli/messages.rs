@@ -111,7 +111,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         ..options.clone()
     };
     let (log, states) = (
-        options.read_log(directory)?,
+        options.read_log_lines(directory)?,
         options.read_states(directory)?,
     );
     for warning in options.unmatched_filter_warnings(&table) {
@@ -219,7 +219,7 @@ impl MessagesOptions {
     }
 
     /// Returns the log lines that match the filters.
-    fn read_log(&self, directory: &Path) -> Result<Vec<LogLine>> {
+    fn read_log_lines(&self, directory: &Path) -> Result<Vec<LogLine>> {
         // Omit log lines by default with `--json`, because scripts expect only messages. Also omit them when filtering
         // by type, fate or operation, because a log line has none of those.
         let wants_messages_only =
@@ -297,7 +297,7 @@ mod tests {
 
     /// A `messages.jsonl` file with two messages. Message 1 is a `read` that belongs to operation 12 and is received.
     /// Message 2 is a `gossip` that is sent at 2 s and dropped by a partition.
-    const LOG: &str = r#"{"origin":0}
+    const MESSAGES_JSONL: &str = r#"{"origin":0}
 [1204,1,"c3","n1",12,{"type":"read","msg_id":1}]
 [1311,1]
 [2000000,2,"n1","n10",null,{"type":"gossip","value":7}]
@@ -313,7 +313,7 @@ mod tests {
     fn matching_ids(arguments: &str) -> Vec<u64> {
         let arguments = format!("messages run {arguments}");
         let options = CommandLine::parse_from(arguments.split_whitespace()).options;
-        let table = MessageTable::read(LOG.as_bytes()).unwrap();
+        let table = MessageTable::read(MESSAGES_JSONL.as_bytes()).unwrap();
         let matching_rows = table
             .rows
             .iter()
@@ -337,7 +337,7 @@ mod tests {
     fn unmatched_filter_is_reported_with_the_known_values() {
         let arguments = "messages --node n1 --type gosip --fate partitioned";
         let options = CommandLine::parse_from(arguments.split(' ')).options;
-        let table = MessageTable::read(LOG.as_bytes()).unwrap();
+        let table = MessageTable::read(MESSAGES_JSONL.as_bytes()).unwrap();
         assert_eq!(
             options.unmatched_filter_warnings(&table),
             ["no message matches --type gosip; this run has gossip, read"]
@@ -346,7 +346,7 @@ mod tests {
 
     #[test]
     fn log_lines_are_interleaved_by_next_message_id() {
-        let table = MessageTable::read(LOG.as_bytes()).unwrap();
+        let table = MessageTable::read(MESSAGES_JSONL.as_bytes()).unwrap();
         let log =
             [(1204, 2, "reading"), (2_000_000, 3, "sent")].map(|(at_us, next_message, text)| {
                 LogLine {

@@ -137,13 +137,13 @@ pub(crate) fn run(
     workbench: &Workbench,
 ) -> ExitCode {
     let mut arguments = arguments.into_iter().peekable();
-    // Eddy imitates Maelstrom's output if it is started under the name `maelstrom`.
-    let is_maelstrom = arguments
+    // When started under the name `maelstrom`, Eddy imitates Maelstrom's output.
+    let is_named_maelstrom = arguments
         .peek()
         .is_some_and(|name| as_maelstrom::is_maelstrom_name(name));
-    let code = match parse(arguments, workbench) {
+    let exit_code = match parse(arguments, workbench) {
         Ok(mut cli) => {
-            if is_maelstrom {
+            if is_named_maelstrom {
                 enable_maelstrom_output(&mut cli.command);
             }
             execute(cli, workbench)
@@ -152,7 +152,7 @@ pub(crate) fn run(
     };
     // An earlier write to standard output may have failed.
     match terminal::failure() {
-        None => code,
+        None => exit_code,
         Some(error) => {
             eprint_line(format_args!(
                 "eddy: cannot write to standard output: {error}"
@@ -243,11 +243,11 @@ fn build_command(workbench: &Workbench) -> clap::Command {
     let faults: Vec<String> = faults.collect();
     // The fault `slow` exists only in the `jobs` workload.
     let faults = format!("{}; for jobs also slow", faults.join(", "));
-    let commands = ["test", "live", "analyze"].into_iter();
+    let commands_with_workloads = ["test", "live", "analyze"].into_iter();
     let cli = Cli::command().mut_subcommand("live", live::adapt_test_options);
     let template = help_template(&cli);
     let cli = cli.help_template(template);
-    commands.fold(cli, |command, name| {
+    commands_with_workloads.fold(cli, |command, name| {
         command.mut_subcommand(name, |command| {
             let command = with_workload_options(command, &workbench.workloads);
             let command = match name {
@@ -324,7 +324,7 @@ mod tests {
         build_command(&Workbench::new()).debug_assert();
     }
 
-    /// For example, `broadcast flood` names the solution `broadcast` and the step `flood` of its lesson.
+    /// In `broadcast flood`, the first word names a solution, and the second names a step of its lesson.
     #[test]
     fn live_accepts_a_solution_and_a_step() {
         for line in ["raft", "broadcast flood", "--port 1 broadcast flood"] {

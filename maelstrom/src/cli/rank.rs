@@ -136,10 +136,10 @@ fn build_tasks(
     seeds: u64,
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
-    let wants_runs = options.bench.is_some_and(|bench| bench != Bench::Simulated)
+    let has_run_options = options.bench.is_some_and(|bench| bench != Bench::Simulated)
         || options.harness.affects_runs();
     ensure!(
-        !wants_runs || options.measure || !options.bin.is_empty(),
+        !has_run_options || options.measure || !options.bin.is_empty(),
         "there is nothing to run with these options: name your program with --bin, or add --measure to run our steps"
     );
     let build_task = |program: &Path, args: &[String], name: String| {

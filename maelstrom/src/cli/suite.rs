@@ -146,12 +146,12 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         .into_iter()
         .flat_map(BenchOption::benches)
         .copied();
-    let request = RunPreferences {
+    let preferences = RunPreferences {
         is_thorough: true,
         ..options.harness.request(benches)
     };
-    let harness = Harness::choose(&tasks, request, workbench)?;
-    check_programs(options, &tasks).map_err(usage_error)?;
+    let harness = Harness::choose(&tasks, preferences, workbench)?;
+    check_programs_exist(options, &tasks).map_err(usage_error)?;
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
@@ -276,7 +276,7 @@ fn bin_dir(options: &SuiteOptions) -> Result<PathBuf> {
 }
 
 /// Checks up front that every suite's program exists.
-fn check_programs(options: &SuiteOptions, tasks: &[Task]) -> Result<()> {
+fn check_programs_exist(options: &SuiteOptions, tasks: &[Task]) -> Result<()> {
     if let Some(program) = &options.bin {
         return Command::new(program, Vec::new()).map(drop);
     }
@@ -318,16 +318,16 @@ mod tests {
             assert_eq!(config.program(), Path::new("./mine"));
             assert!(suite.args.is_empty() && suite.goal_policy == GoalPolicy::Waived);
         }
-        let bundled_suite = tasks_of("3e -- --seed 7").remove(0).suite;
-        assert_eq!(bundled_suite.args, Suite::named("3e").unwrap()[0].args);
-        assert!(bundled_suite.goal_policy.is_enforced());
+        let built_in_suite = tasks_of("3e -- --seed 7").remove(0).suite;
+        assert_eq!(built_in_suite.args, Suite::named("3e").unwrap()[0].args);
+        assert!(built_in_suite.goal_policy.is_enforced());
     }
 
     #[test]
-    fn simple_strategy_counts_as_our_solution_and_replaces_suite_arguments() {
-        let one_file = tasks_of("3e --strategy simple").remove(0).suite;
-        assert_eq!(one_file.args, ONE_FILE_ARGS);
-        assert!(one_file.is_final_or_simple_solution);
+    fn simple_strategy_is_recognized_as_a_solution_and_replaces_suite_arguments() {
+        let simple_suite = tasks_of("3e --strategy simple").remove(0).suite;
+        assert_eq!(simple_suite.args, ONE_FILE_ARGS);
+        assert!(simple_suite.is_final_or_simple_solution);
         assert!(
             !tasks_of("3e --strategy star")[0]
                 .suite
@@ -348,7 +348,7 @@ mod tests {
             assert_eq!(config.rate, Some(7.0), "{line}");
             assert!(suite.goal_policy == GoalPolicy::Waived, "{line}");
         }
-        let jobs = tasks_of("jobs -- --policy=random").remove(0).suite;
-        assert_eq!(jobs.args, ["--policy=random"]);
+        let jobs_suite = tasks_of("jobs -- --policy=random").remove(0).suite;
+        assert_eq!(jobs_suite.args, ["--policy=random"]);
     }
 }

@@ -43,14 +43,14 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
         return Err(usage_error(problem));
     }
     let history = directory.history()?;
-    let Some(table) = read_messages(&options.run, &history).map_err(usage_error)? else {
+    let Some(messages) = read_messages(&options.run, &history).map_err(usage_error)? else {
         return Err(usage_error(format_args!(
             "{} has no messages: expected Eddy's {MESSAGES_FILE} or Maelstrom's {NET_JOURNAL}",
             options.run.display()
         )));
     };
-    let operations = history.pairs().count();
-    let traffic = Traffic::of(&table, &record.workload, operations);
+    let operation_count = history.pairs().count();
+    let traffic = Traffic::of(&messages, &record.workload, operation_count);
     let result = StoredRun::read(&directory).result;
     let report = Report {
         record: &record,

@@ -82,10 +82,11 @@ impl Challenge {
         );
         // The program must tolerate partitions if the user named a whole workload, such as `lin-kv`, or if an earlier
         // part of the challenge has partitions.
-        let is_workload = workbench.workloads.find(&self.name).is_ok();
-        let has_partitions = is_workload || task.suite.inherits_partition_tolerance();
+        let is_workload_name = workbench.workloads.find(&self.name).is_ok();
+        let must_tolerate_partitions =
+            is_workload_name || task.suite.inherits_partition_tolerance();
         Ok(vec![task.into_search(
-            has_partitions,
+            must_tolerate_partitions,
             overrides.clone(),
             workbench,
         )?])

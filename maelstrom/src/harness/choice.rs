@@ -42,29 +42,30 @@ pub struct Harness {
 
 impl Harness {
     /// Chooses the harness for each task. An explicit choice by the user takes priority. Otherwise, Maelstrom is chosen
-    /// if it is set up and `request.is_thorough` is true. In the remaining cases, Eddy runs the tasks in simulation, or
-    /// in real time if the machine does not support simulation.
+    /// if it is set up and `preferences.is_thorough` is true. In the remaining cases, Eddy runs the tasks in
+    /// simulation, or in real time if the machine does not support simulation.
     ///
     /// # Errors
     ///
     /// Returns a usage error if the requested harness cannot run here or does not support an option.
     pub fn choose(
         tasks: &[Task],
-        request: RunPreferences,
+        preferences: RunPreferences,
         workbench: &Workbench,
     ) -> Result<Harness> {
-        let benches = requested_benches(tasks, &request).map_err(usage_error)?;
+        let benches = requested_benches(tasks, &preferences).map_err(usage_error)?;
         if benches.is_empty() {
-            Harness::by_default(tasks, request, workbench).map_err(usage_error)
+            Harness::from_defaults(tasks, preferences, workbench).map_err(usage_error)
         } else {
-            Harness::as_requested(&benches, tasks, request, workbench).map_err(usage_error)
+            Harness::from_requested_benches(&benches, tasks, preferences, workbench)
+                .map_err(usage_error)
         }
     }
 
-    fn as_requested(
+    fn from_requested_benches(
         benches: &[Bench],
         tasks: &[Task],
-        request: RunPreferences,
+        preferences: RunPreferences,
         workbench: &Workbench,
     ) -> Result<Harness> {
         if benches.contains(&Bench::Simulated) {
@@ -77,34 +78,34 @@ impl Harness {
         let jobs = tasks.iter().flat_map(|task| {
             benches
                 .iter()
-                .map(|bench| Job::new(task, *bench, &request, workbench))
+                .map(|bench| Job::new(task, *bench, &preferences, workbench))
         });
         Ok(Harness {
             announcement: format!("Running {}, as requested.", phrases.join(" and ")),
             maelstrom: maelstrom.transpose()?,
             jobs: jobs.collect::<Result<_>>()?,
-            request,
+            request: preferences,
         })
     }
 
     /// Chooses the harnesses if the user has not requested any.
-    fn by_default(
+    fn from_defaults(
         tasks: &[Task],
-        request: RunPreferences,
+        preferences: RunPreferences,
         workbench: &Workbench,
     ) -> Result<Harness> {
-        let maelstrom = default_maelstrom(tasks, &request)?;
-        let simulator = SupervisedHost::check_available();
-        let eddy = if simulator.is_ok() {
+        let maelstrom = default_maelstrom(tasks, &preferences)?;
+        let simulation_check = SupervisedHost::check_available();
+        let fallback = if simulation_check.is_ok() {
             Bench::Simulated
         } else {
             Bench::Eddy
         };
-        let announcement = match (&maelstrom, simulator) {
+        let announcement = match (&maelstrom, simulation_check) {
             (Ok(maelstrom), _) => announce_maelstrom(maelstrom, tasks),
-            (Err(reason), Ok(())) => format!("Running {}, because {reason}.", eddy.phrase()),
+            (Err(reason), Ok(())) => format!("Running {}, because {reason}.", fallback.phrase()),
             (Err(_), Err(error)) => {
-                format!("Running {}, because {}.", eddy.phrase(), error.cause())
+                format!("Running {}, because {}.", fallback.phrase(), error.cause())
             }
         };
         let build_job = |task| {
@@ -112,15 +113,15 @@ impl Harness {
             let bench = if uses_maelstrom {
                 Bench::Maelstrom
             } else {
-                eddy
+                fallback
             };
-            Job::new(task, bench, &request, workbench)
+            Job::new(task, bench, &preferences, workbench)
         };
         Ok(Harness {
             announcement,
             jobs: tasks.iter().map(build_job).collect::<Result<_>>()?,
             maelstrom: maelstrom.ok(),
-            request,
+            request: preferences,
         })
     }
 
@@ -139,11 +140,11 @@ impl Harness {
 
 /// Returns the harnesses that the user requested. The user can request a harness explicitly with `--bench`, or
 /// implicitly with an option that works only in simulation.
-fn requested_benches(tasks: &[Task], request: &RunPreferences) -> Result<Vec<Bench>> {
+fn requested_benches(tasks: &[Task], preferences: &RunPreferences) -> Result<Vec<Bench>> {
     if !tasks.iter().any(|task| task.config.is_simulated()) {
-        return Ok(request.benches.clone());
+        return Ok(preferences.benches.clone());
     }
-    if let Some(other) = request
+    if let Some(other) = preferences
         .benches
         .iter()
         .find(|bench| **bench != Bench::Simulated)
@@ -160,10 +161,10 @@ fn requested_benches(tasks: &[Task], request: &RunPreferences) -> Result<Vec<Ben
 /// Eddy should run the tasks instead. Returns `Err` if the user has configured Maelstrom but it cannot run.
 fn default_maelstrom(
     tasks: &[Task],
-    request: &RunPreferences,
+    preferences: &RunPreferences,
 ) -> Result<Result<Maelstrom, String>> {
     let prefer_eddy = |reason: &str| Ok(Err(reason.to_owned()));
-    if !request.is_thorough || tasks.iter().any(|task| task.config.swarm) {
+    if !preferences.is_thorough || tasks.iter().any(|task| task.config.swarm) {
         return prefer_eddy("it is fast and replays exactly (--bench eddy runs in real time)");
     }
     if tasks.iter().any(|task| task.config.seeds.is_some()) {

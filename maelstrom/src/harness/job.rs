@@ -53,7 +53,7 @@ impl Job {
     pub fn new(
         task: &Task,
         bench: Bench,
-        request: &RunPreferences,
+        preferences: &RunPreferences,
         workbench: &Workbench,
     ) -> Result<Job> {
         let Task {
@@ -65,7 +65,7 @@ impl Job {
             Purpose::Assess(_) => anyhow!("the options of {}: {problem}", suite.name),
             _ => anyhow!(problem),
         };
-        let mut skipped = None;
+        let mut skip_reason = None;
         if bench == Bench::Maelstrom {
             if let Some(problem) = maelstrom::unsupported_option(config) {
                 return Err(with_suite_name(problem));
@@ -73,7 +73,7 @@ impl Job {
             if let Some(Seeds::Range(_)) = config.seeds {
                 bail!("Maelstrom has no seeds: give --seeds a number of runs");
             }
-            skipped = maelstrom::unsupported_feature(config);
+            skip_reason = maelstrom::unsupported_feature(config);
         }
         let config = TestConfig {
             simulate: bench == Bench::Simulated,
@@ -84,7 +84,8 @@ impl Job {
         // Limit the messages only if the test has the official options of a Fly.io challenge. With other options, such
         // as a lower rate, a high number of messages per operation does not imply flooding.
         let is_official = !spec.official_suites.is_empty();
-        if !request.is_thorough && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
+        if !preferences.is_thorough && is_official && suite.limits.contains_key(&Metric::MsgsPerOp)
+        {
             spec.message_limit =
                 Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
         }
@@ -105,7 +106,7 @@ impl Job {
         };
         let seeds = SeedList::of(&spec, default_count, first_seed).map_err(with_suite_name)?;
         if seeds.iter(&spec).next().is_none() {
-            skipped = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
+            skip_reason = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
         }
         if let Purpose::Assess(_) = purpose {
             // Eddy itself starts one run per seed. Clear the repetition options, so that Maelstrom does not also repeat
@@ -125,7 +126,7 @@ impl Job {
             suite,
             spec,
             bench,
-            skip_reason: skipped,
+            skip_reason,
             seeds,
         })
     }
@@ -305,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn seed_counts_skip_some_seeds_but_explicit_seeds_all_run() {
+    fn weak_seeds_are_skipped_unless_listed_explicitly() {
         // A seed is *weak* if its run is a poor test of partitions, because the network is almost never or almost
         // always partitioned. In challenge 3c, for example, seeds 3 to 5 are weak.
         let seeds = |options| seeds("3c", options, None).unwrap();

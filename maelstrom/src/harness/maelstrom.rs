@@ -53,14 +53,14 @@ impl Maelstrom {
     /// Returns an error if Maelstrom itself fails or the user interrupts it. If a node crashes, the function still
     /// returns `Ok`, and the result describes the crash.
     pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
-        let root = Path::new("store");
-        let store = root.join(MAELSTROM_STORE);
+        let eddy_store = Path::new("store");
+        let maelstrom_store = eddy_store.join(MAELSTROM_STORE);
         // Maelstrom always writes to `./store`, so its working directory must be the parent of the intended directory.
-        let directory = store.parent().unwrap_or(root);
-        create_in_store(root, directory)
-            .with_context(|| format!("cannot create {}", directory.display()))?;
-        let earlier_runs = find_runs(&store);
-        let options = TestConfig {
+        let working_directory = maelstrom_store.parent().unwrap_or(eddy_store);
+        create_in_store(eddy_store, working_directory)
+            .with_context(|| format!("cannot create {}", working_directory.display()))?;
+        let earlier_runs = find_runs(&maelstrom_store);
+        let maelstrom_config = TestConfig {
             bin: None,
             node_args: Vec::new(),
             lww_kv: None,
@@ -69,12 +69,12 @@ impl Maelstrom {
         let mut command = self.command();
         command
             .arg("test")
-            .args(options.to_args())
+            .args(maelstrom_config.to_args())
             .arg("--bin")
             .arg(std::path::absolute(spec.config.program())?)
             .args((!spec.config.node_args.is_empty()).then_some("--"))
             .args(&spec.config.node_args)
-            .current_dir(directory);
+            .current_dir(working_directory);
         let output = self.run_to_completion(command)?;
         let text = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes))
@@ -85,11 +85,11 @@ impl Maelstrom {
             run.file_name()
                 .is_some_and(|name| text.contains(&*name.to_string_lossy()))
         };
-        let path = find_runs(&store)
+        let path = find_runs(&maelstrom_store)
             .into_iter()
             .filter(|run| !earlier_runs.contains(run))
             .max_by_key(|run| is_in_output(run));
-        let unfinished_error = || {
+        let no_verdict_error = || {
             let failure = MaelstromFailure::of_output(if path.is_some() {
                 output_after_last_log_line(&text)
             } else {
@@ -98,13 +98,13 @@ impl Maelstrom {
             anyhow!("{failure} ({})", output.status)
         };
         let Some(run) = path.as_deref().map(RunDirectory::open) else {
-            return Err(unfinished_error());
+            return Err(no_verdict_error());
         };
         if is_in_output(run.path()) {
             housekeeping::register_run(run.path());
         }
         // Point the store's links, such as `latest`, at this run. A link that cannot be updated causes a warning.
-        print_warnings(&run, run.link_from(root, spec.workload.name()));
+        print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
         if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
             bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());
         }
@@ -115,8 +115,10 @@ impl Maelstrom {
         };
         let result = StoredRun::with_history(&run, &history)
             .result
-            .ok_or_else(unfinished_error)?;
-        Ok(write_pages_and_explain(result, &run, spec, &history))
+            .ok_or_else(no_verdict_error)?;
+        Ok(write_report_and_add_explanation(
+            result, &run, spec, &history,
+        ))
     }
 
     /// Runs Maelstrom to completion, but terminates it if a signal interrupts this process. That is necessary because
@@ -150,15 +152,17 @@ impl Maelstrom {
 /// Returns the part of Maelstrom's output that follows its last `INFO` log line. The earlier output may quote a node's
 /// exceptions, which could be mistaken for a failure of Maelstrom itself.
 fn output_after_last_log_line(output: &str) -> &str {
-    let last = output
+    let from_last_log_line = output
         .rfind("\nINFO [")
         .map_or(output, |start| &output[start + 1..]);
-    last.split_once('\n').map_or(last, |(_, rest)| rest)
+    from_last_log_line
+        .split_once('\n')
+        .map_or(from_last_log_line, |(_, rest)| rest)
 }
 
 /// Rechecks the history with Eddy's checker, and writes the run's HTML report. Returns `result`, which holds
 /// Maelstrom's verdict. If Eddy reaches the same verdict, Eddy's explanation is added to `result`.
-fn write_pages_and_explain(
+fn write_report_and_add_explanation(
     result: RunResult,
     run: &RunDirectory,
     spec: &TestSpec,

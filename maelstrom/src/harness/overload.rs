@@ -43,8 +43,8 @@ pub(super) fn has_capacity() -> bool {
 /// Calls `work` and returns its result, along with a flag that is true if the machine stalled during the call.
 pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
     let is_done = AtomicBool::new(false);
-    thread::scope(|threads| {
-        let watcher = threads.spawn(|| {
+    thread::scope(|scope| {
+        let watcher = scope.spawn(|| {
             while !is_done.load(Ordering::Relaxed) {
                 if measure_scheduling_delay() > STALL_THRESHOLD {
                     return true;

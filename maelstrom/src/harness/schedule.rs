@@ -37,7 +37,7 @@ const WORK_PER_NODE: f64 = 0.2;
 
 /// The minimum fraction of a core that is reserved for a real-time run. This minimum caps the number of concurrent
 /// runs, and thus the number of node processes.
-const CORE_SHARE_MIN: f64 = 0.1;
+const CORES_PER_RUN_MIN: f64 = 0.1;
 
 /// The time that one node needs to start, which is about the startup time of an interpreter. After starting a real-time
 /// run, the scheduler pauses for this time multiplied by the node count. Otherwise several clusters would start at
@@ -96,27 +96,29 @@ impl Harness {
             running: BTreeMap::new(),
             receiver,
             bar,
-            estimate: Estimate::default(),
+            time_estimate: Estimate::default(),
             on_finished: &mut on_finished,
         };
         thread::scope(|threads| {
-            for index in 0..scheduler.series.len() {
-                let (job, mut run_index) = (scheduler.series[index].job, 0);
+            for series_index in 0..scheduler.series.len() {
+                let (job, mut run_index) = (scheduler.series[series_index].job, 0);
                 for seed in job.seeds() {
-                    let share = core_share(job, seed, cores);
-                    scheduler.wait_for_capacity(share);
-                    // `share` is only an estimate. A swarm (a search over many randomized runs) saturates the machine,
-                    // so before starting a run of a swarm, also wait until the measured load is low enough.
+                    let needed_cores = estimate_needed_cores(job, seed, cores);
+                    scheduler.wait_for_capacity(needed_cores);
+                    // `needed_cores` is only an estimate. A swarm (a search over many randomized runs) saturates the
+                    // machine, so before starting a run of a swarm, also wait until the measured load is low enough.
                     while job.is_real_time_swarm()
                         && !scheduler.running.is_empty()
                         && !overload::has_capacity()
                     {
-                        scheduler.wait_for_capacity(share);
+                        scheduler.wait_for_capacity(needed_cores);
                     }
                     let is_past_limit = job
                         .time_limit()
                         .is_some_and(|limit| start_time.elapsed() >= limit);
-                    if is_past_limit || interrupts.arrived() || scheduler.series[index].is_finished
+                    if is_past_limit
+                        || interrupts.arrived()
+                        || scheduler.series[series_index].is_finished
                     {
                         break;
                     }
@@ -128,7 +130,7 @@ impl Harness {
                         let result = catch_unwind(AssertUnwindSafe(perform));
                         // Ignore a failed send. The receiver is gone if another run has panicked.
                         let _ = sender.send(RunCompletion {
-                            series: index,
+                            series_index,
                             run_index,
                             result,
                         });
@@ -137,15 +139,18 @@ impl Harness {
                         .stack_size(STACK_BYTES)
                         .spawn_scoped(threads, perform)
                         .context("cannot start the thread of a run")?;
-                    scheduler.running.insert((index, run_index), share);
-                    scheduler.report_run_start(index, run_index);
+                    scheduler
+                        .running
+                        .insert((series_index, run_index), needed_cores);
+                    scheduler.report_run_start(series_index, run_index);
                     run_index += 1;
                     if job.bench == Bench::Eddy {
                         thread::sleep(STARTUP_TIME_PER_NODE * job.spec.settings.nodes.len() as u32);
                     }
                 }
-                scheduler.series[index].total_runs = (!interrupts.arrived()).then_some(run_index);
-                scheduler.advance_series(index);
+                scheduler.series[series_index].total_runs =
+                    (!interrupts.arrived()).then_some(run_index);
+                scheduler.advance_series(series_index);
             }
             scheduler.wait_for_capacity(f64::INFINITY);
             anyhow::Ok(())
@@ -225,7 +230,7 @@ impl Series<'_> {
 
 /// A report that a run has ended.
 struct RunCompletion {
-    series: usize,
+    series_index: usize,
     run_index: usize,
     /// `Err` if the run panicked, and `Ok(None)` if the user interrupted it.
     result: thread::Result<Option<RunResult>>,
@@ -241,23 +246,23 @@ struct Scheduler<'a> {
     receiver: mpsc::Receiver<RunCompletion>,
     bar: ProgressBar,
     /// Estimates how long the remaining Maelstrom runs will take.
-    estimate: Estimate,
+    time_estimate: Estimate,
     on_finished: &'a mut dyn FnMut(usize, &SuiteResult),
 }
 
 impl Scheduler<'_> {
     /// Shows in the progress bar that a run has started. For a Maelstrom run, the message includes the estimated time
     /// left. If there is no terminal for the progress bar, the Maelstrom message is printed to stderr instead.
-    fn report_run_start(&mut self, index: usize, run_index: usize) {
-        let job = self.series[index].job;
+    fn report_run_start(&mut self, series_index: usize, run_index: usize) {
+        let job = self.series[series_index].job;
         let mut message = job.suite.name.clone();
         if job.bench == Bench::Maelstrom {
-            let jobs: Vec<&Job> = self.series[index..]
+            let jobs: Vec<&Job> = self.series[series_index..]
                 .iter()
                 .map(|series| series.job)
                 .collect();
             let time_left = self
-                .estimate
+                .time_estimate
                 .record_run_start(&jobs, run_index, Instant::now());
             message = format!("{message}, {time_left}");
             if self.bar.is_hidden() && !self.harness.request.is_quiet {
@@ -267,11 +272,11 @@ impl Scheduler<'_> {
         self.bar.set_message(message);
     }
 
-    /// Handles the completions of runs until `share` cores are free, or until no run is active.
-    fn wait_for_capacity(&mut self, share: f64) {
+    /// Handles the completions of runs until `needed_cores` cores are free, or until no run is active.
+    fn wait_for_capacity(&mut self, needed_cores: f64) {
         while !self.running.is_empty() {
             // `request.jobs` is the limit that the user set on concurrent runs.
-            let has_capacity = self.running.values().sum::<f64>() + share <= self.cores
+            let has_capacity = self.running.values().sum::<f64>() + needed_cores <= self.cores
                 && (self.running.len() as u64) < self.harness.request.jobs.unwrap_or(u64::MAX);
             let completion = if has_capacity {
                 self.receiver.try_recv().ok()
@@ -280,13 +285,13 @@ impl Scheduler<'_> {
             };
             let Some(completion) = completion else { return };
             self.running
-                .remove(&(completion.series, completion.run_index));
+                .remove(&(completion.series_index, completion.run_index));
             self.bar.inc(1);
             if let Some(run) = completion
                 .result
                 .unwrap_or_else(|panic| resume_unwind(panic))
             {
-                let series = &mut self.series[completion.series];
+                let series = &mut self.series[completion.series_index];
                 // In a real-time search for bugs, take the runs in completion order, so that a bug is reported without
                 // waiting for earlier seeds. Such a search is not reproducible anyway.
                 let run_index = match (&series.job.purpose, series.job.bench) {
@@ -294,7 +299,7 @@ impl Scheduler<'_> {
                     _ => completion.run_index,
                 };
                 series.out_of_order.insert(run_index, run);
-                self.advance_series(completion.series);
+                self.advance_series(completion.series_index);
             }
         }
     }
@@ -302,8 +307,8 @@ impl Scheduler<'_> {
     /// Moves finished runs from `out_of_order` to `runs`, in seed order. The series ends after its last run, or earlier
     /// if [`Purpose::stops_after`] says so. When the series ends, this method saves the failed runs and reports the
     /// result of each job.
-    fn advance_series(&mut self, index: usize) {
-        let series = &mut self.series[index];
+    fn advance_series(&mut self, series_index: usize) {
+        let series = &mut self.series[series_index];
         if series.is_finished {
             return;
         }
@@ -337,7 +342,7 @@ fn nodes_max(cores: usize) -> usize {
 }
 
 /// Estimates how many cores the run with `seed` will keep busy.
-fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
+fn estimate_needed_cores(job: &Job, seed: Seed, cores: usize) -> f64 {
     match (&job.purpose, job.bench) {
         // These runs must not overlap. `Purpose::Show` prints a run to the console, which can show only one run at a
         // time. Maelstrom's JVM uses every core, and all Maelstrom runs update the same `latest` symlink.
@@ -347,10 +352,11 @@ fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
             let settings = job.test_for_seed(seed).settings;
             let nodes = settings.nodes.len() as f64;
             let work = settings.rate * (1.0 + WORK_PER_NODE * nodes);
-            let file_limit_share = cores as f64 * nodes / nodes_max(cores) as f64;
+            // Reserve enough cores per node to keep the total number of nodes within `nodes_max`.
+            let cores_by_node_limit = cores as f64 * nodes / nodes_max(cores) as f64;
             (work / OPERATIONS_PER_CORE)
-                .max(file_limit_share)
-                .max(CORE_SHARE_MIN)
+                .max(cores_by_node_limit)
+                .max(CORES_PER_RUN_MIN)
         }
     }
 }

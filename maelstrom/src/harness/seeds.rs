@@ -14,7 +14,7 @@ use crate::spec::{Seeds, TestSpec};
 /// The number of seeds to examine before deciding whether to skip weak seeds. If all of these seeds are weak, the
 /// test's options probably make every seed weak, so no seeds are skipped. In the official tests, at most four out of
 /// five seeds are weak.
-const SEEDS_TO_PROBE: u64 = 100;
+const SEEDS_TO_EXAMINE: u64 = 100;
 
 /// The seeds that this machine runs. The environment variable `EDDY_SHARD` splits a test's seeds into shards, one per
 /// machine.
@@ -43,7 +43,7 @@ impl SeedList {
         first_seed: Option<u64>,
     ) -> Result<SeedList, String> {
         let config = &spec.config;
-        let (seeds, may_skip) = match (&config.seeds, config.test_count) {
+        let (seeds, may_skip_weak_seeds) = match (&config.seeds, config.test_count) {
             (Some(seeds), Some(count)) => {
                 return Err(format!(
                     "the number of runs is given twice, as {seeds} and as {count}: use one of --seeds, --repeat and \
@@ -54,14 +54,15 @@ impl SeedList {
             (Some(range), None) => (range, false),
             (None, count) => (&Seeds::Count(count.unwrap_or(default_count)), true),
         };
-        let probe_seeds = || (1..=SEEDS_TO_PROBE).map(|seed| spec.exercises_partitions(Seed(seed)));
+        let examine_seeds =
+            || (1..=SEEDS_TO_EXAMINE).map(|seed| spec.exercises_partitions(Seed(seed)));
         Ok(SeedList {
             range: seeds.resolve(first_seed)?,
-            skips_weak_seeds: may_skip
+            skips_weak_seeds: may_skip_weak_seeds
                 && first_seed.is_none()
                 && !config.swarm
-                && probe_seeds().any(|is_exercised| is_exercised)
-                && probe_seeds().any(|is_exercised| !is_exercised),
+                && examine_seeds().any(|exercises_partitions| exercises_partitions)
+                && examine_seeds().any(|exercises_partitions| !exercises_partitions),
             shard: config
                 .seeds
                 .is_some()

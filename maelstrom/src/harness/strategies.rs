@@ -64,13 +64,13 @@ impl Task {
                 .resolve(workbench)
                 .map_err(Error::msg)
         };
-        let official_spec = resolve(TestConfig::default())?;
+        let suite_spec = resolve(TestConfig::default())?;
         let simulate = overrides.simulate;
         let extra_faults = overrides.nemesis.take().unwrap_or_default();
         let requirements = Requirements {
-            scale: official_spec.workload.scale(),
-            nodes: official_spec.settings.nodes.len(),
-            faults: [official_spec.config.faults(), extra_faults].concat(),
+            scale: suite_spec.workload.scale(),
+            nodes: suite_spec.settings.nodes.len(),
+            faults: [suite_spec.config.faults(), extra_faults].concat(),
             has_partitions,
         };
         let mut rotation = Vec::new();
@@ -108,11 +108,11 @@ impl Task {
 }
 
 impl Strategies {
-    /// Configures all tests to run on the test harness `bench`, which determines whether they are simulated.
-    pub(super) fn set_harness(&mut self, bench: Bench) {
+    /// Configures all tests to run on the given test harness, which determines whether they are simulated.
+    pub(super) fn set_harness(&mut self, harness: Bench) {
         let tests = self.rotation.iter_mut().map(|(_, spec)| spec);
         for spec in tests.chain([&mut self.control]) {
-            spec.config.simulate = bench == Bench::Simulated;
+            spec.config.simulate = harness == Bench::Simulated;
         }
     }
 
@@ -136,7 +136,7 @@ impl Strategies {
     /// test has no faults. If the control test does not pass either, the program is broken, and this method returns the
     /// control test's result instead.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-        let result = self.run(spec, seed)?;
+        let result = self.run_once(spec, seed)?;
         if result.is_discarded() || !matches!(result.outcome(), Outcome::Inconclusive(_)) {
             return Ok(result);
         }
@@ -144,7 +144,7 @@ impl Strategies {
         let mut control = self.control.clone();
         control.settings.nodes = sampled_settings.nodes;
         control.settings.concurrency = sampled_settings.concurrency;
-        let mut control_run = self.run(&control, seed)?;
+        let mut control_run = self.run_once(&control, seed)?;
         if control_run.is_discarded() {
             return Ok(control_run);
         }
@@ -163,7 +163,7 @@ impl Strategies {
     }
 
     /// Runs one test once. A real-time run cannot be replayed later, so it is stored immediately if it reveals a bug.
-    fn run(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+    fn run_once(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         // A swarm injects so many faults that even correct nodes may answer too few requests for a verdict.
         let with_swarm_flag = |result| RunResult {
             may_lack_verdict: spec.config.swarm,

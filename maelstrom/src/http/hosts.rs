@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn local_server_rejects_invalid_host_headers() {
+    fn local_server_accepts_only_expected_host_headers() {
         for host in ["127.0.0.1:8080", "LOCALHOST:9000", "[::1]:8080", "laptop"] {
             assert!(is_admitted("127.0.0.1:8080", &[host]), "{host}");
         }

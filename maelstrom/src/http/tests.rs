@@ -143,7 +143,7 @@ fn non_ascii_header_values_are_accepted() {
 }
 
 #[test]
-fn event_stream_closes_connection_and_has_no_body_for_head_request() {
+fn event_stream_has_a_body_for_get_but_not_for_head_requests() {
     let address = start_server();
     let response = send(address, "GET /events HTTP/1.0\r\nHost: x\r\n\r\n");
     assert!(
@@ -165,11 +165,11 @@ fn malformed_request_does_not_affect_other_connections() {
     ] {
         assert!(!send(address, garbage).contains("200 OK"));
     }
-    let truncated_request = TcpStream::connect(address).unwrap();
-    (&truncated_request)
+    let aborted_connection = TcpStream::connect(address).unwrap();
+    (&aborted_connection)
         .write_all(b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nhalf")
         .unwrap();
-    drop(truncated_request);
+    drop(aborted_connection);
     assert_response(
         &send(address, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n"),
         "200",

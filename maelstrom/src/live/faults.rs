@@ -11,13 +11,11 @@ const DISPLAYED_FAULTS_MAX: usize = 100;
 /// Returns the most recently injected faults as a JSON array. Times are in microseconds since the start of the history.
 /// A fault's end time (`to`) is `null` while the fault is active.
 pub(super) fn to_json(faults: &Faults) -> Json {
-    let mut intervals_by_index = faults.clone().intervals(Duration::MAX);
-    intervals_by_index.sort_by_key(|fault| fault.index);
-    let recent_faults = intervals_by_index.iter().skip(
-        intervals_by_index
-            .len()
-            .saturating_sub(DISPLAYED_FAULTS_MAX),
-    );
+    let mut intervals = faults.clone().intervals(Duration::MAX);
+    intervals.sort_by_key(|fault| fault.index);
+    let recent_faults = intervals
+        .iter()
+        .skip(intervals.len().saturating_sub(DISPLAYED_FAULTS_MAX));
     let recent_faults = recent_faults.map(|fault| {
         let is_partition = !fault.blocked.is_empty();
         let mut entry = json!({

@@ -2,7 +2,7 @@
 //!
 //! A live cluster is an ordinary test run that accepts [commands](crate::steering) and reports its events. Commands
 //! come from the cluster's web page or from `curl`. The run's updates change the server's state, and an event stream
-//! carries the changes back to the page. Meanwhile, a checker turns the operations so far into a provisional verdict.
+//! carries the changes back to the page. Meanwhile, a checker computes a provisional verdict from the history so far.
 //!
 //! ```text
 //! page, curl → server → commands → run → updates → state → stream → page
@@ -95,9 +95,9 @@ impl Live {
             stream: Arc::default(),
         });
         // These threads run until the process exits.
-        let (server_handle, updater_handle) = (live.clone(), live.clone());
-        thread::spawn(move || server.run(server_handle));
-        thread::spawn(move || updater_handle.process_updates());
+        let (live_for_server, live_for_updates) = (live.clone(), live.clone());
+        thread::spawn(move || server.run(live_for_server));
+        thread::spawn(move || live_for_updates.process_updates());
         Ok((live, command_source))
     }
 

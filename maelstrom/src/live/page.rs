@@ -82,8 +82,8 @@ fn cluster_panel() -> Markup {
                 output id="time" { "0.0 s" }
                 fieldset {
                     legend.unseen { "Clock speed" }
-                    @for (pace, name) in CLOCK_SPEEDS {
-                        label { input type="radio" name="pace" value=(pace) checked[pace == "1"]; (name) }
+                    @for (speed, speed_label) in CLOCK_SPEEDS {
+                        label { input type="radio" name="pace" value=(speed) checked[speed == "1"]; (speed_label) }
                     }
                 }
                 button type="button" id="step" disabled { "Next message" }

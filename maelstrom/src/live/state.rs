@@ -19,14 +19,14 @@ use eddy_bench::text::shortened;
 use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
 
 /// The maximum number of notes (warnings and progress messages) that are kept.
-const NOTES_MAX: usize = 50;
+const MAX_NOTES: usize = 50;
 
 /// Message bodies and operation values are shortened to this many characters before they are sent to the page.
-const TEXT_CHARS_MAX: usize = 1000;
+const MAX_TEXT_CHARS: usize = 1000;
 
 /// The approximate limit on the number of network messages in one server-sent event. Above the limit, the event
 /// includes only a sample: every 2nd message, or every 4th, and so on.
-const MESSAGES_MAX: u64 = 150;
+const MAX_MESSAGES_PER_EVENT: u64 = 150;
 
 /// The current state of the run.
 pub(super) struct State {
@@ -37,7 +37,7 @@ pub(super) struct State {
     /// history.
     history_start_us: Option<i64>,
     /// The run's latest clock report: the run's elapsed time, and the real time at which the report was made.
-    clock: (Duration, Instant),
+    clock_report: (Duration, Instant),
     /// The time of the latest message or operation, which is a lower bound on the elapsed time. The bound matters while
     /// the user has paused the cluster's clock, because the latest clock report may predate the pause.
     latest_event_time: Duration,
@@ -81,7 +81,7 @@ impl State {
             workload,
             settings,
             history_start_us: None,
-            clock: (Duration::ZERO, now),
+            clock_report: (Duration::ZERO, now),
             latest_event_time: Duration::ZERO,
             pace: 1.0,
             pending_invocations: BTreeMap::new(),
@@ -97,7 +97,7 @@ impl State {
 
     /// Returns the elapsed time of the run, extrapolated from the latest clock report.
     pub fn elapsed_time(&self, now: Instant) -> Duration {
-        let (reported_time, reported_at) = self.clock;
+        let (reported_time, reported_at) = self.clock_report;
         let elapsed = now
             .saturating_duration_since(reported_at)
             .mul_f64(self.pace);
@@ -112,7 +112,7 @@ impl State {
             ..Changes::default()
         };
         // Choose the sampling interval. The number of messages is estimated at one per 300 bytes of the log.
-        while lines.len() as u64 / 300 / changes.stride > MESSAGES_MAX {
+        while lines.len() as u64 / 300 / changes.stride > MAX_MESSAGES_PER_EVENT {
             changes.stride *= 2;
         }
         for line in lines.lines() {
@@ -141,9 +141,9 @@ impl State {
                 .insert(node, json!({ "at": at_us, "state": state }));
         }
         self.notes.extend(updates.notes);
-        let excess_count = self.notes.len().saturating_sub(NOTES_MAX);
+        let excess_count = self.notes.len().saturating_sub(MAX_NOTES);
         self.notes.drain(..excess_count);
-        self.clock = updates.clock.unwrap_or(self.clock);
+        self.clock_report = updates.clock.unwrap_or(self.clock_report);
         changes
     }
 
@@ -170,7 +170,7 @@ impl State {
                 // Sampling never omits the request of a client operation. The page needs that request to find the
                 // operation's client and node.
                 if id % changes.stride == 0 || operation.is_some() {
-                    let body = shortened(body, TEXT_CHARS_MAX);
+                    let body = shortened(body, MAX_TEXT_CHARS);
                     changes
                         .messages
                         .push(json!([id, at, src, dest, operation, body]));
@@ -228,7 +228,7 @@ impl State {
             "kind": operation.kind.name(),
             "process": operation.process.to_string(),
             "f": operation.f,
-            "value": shortened(&value, TEXT_CHARS_MAX),
+            "value": shortened(&value, MAX_TEXT_CHARS),
         })
     }
 

@@ -55,7 +55,7 @@ fn summary(results: &Results, history_end: Duration) -> Json {
     let is_invalid = results.verdict() == Verdict::Invalid;
     let headline = results
         .diagnosis()
-        .map(|explanation| explanation.headline() + "\n");
+        .map(|diagnosis| diagnosis.headline() + "\n");
     let explanation = results.reasons_so_far().filter(|_| is_invalid);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
     // The checker reports an error if it cannot analyze the history, for example because the same element was appended

@@ -185,7 +185,7 @@ impl Contents {
     }
 
     /// Returns whether any line of a script satisfies `predicate`. Lines that start with `#` are skipped.
-    fn has_line(&self, predicate: impl Fn(&str) -> bool) -> bool {
+    fn has_code_line(&self, predicate: impl Fn(&str) -> bool) -> bool {
         String::from_utf8_lossy(&self.bytes)
             .lines()
             .any(|line| !line.trim_start().starts_with('#') && predicate(line))
@@ -194,7 +194,7 @@ impl Contents {
     fn is_tool(&self, name: &Name) -> bool {
         let runs_harness = match self.format {
             Format::Binary => self.contains_any(&["--node-count"]),
-            Format::Shell => self.has_line(|line| {
+            Format::Shell => self.has_code_line(|line| {
                 line.split([' ', '\t', '='])
                     .any(|word| word == "test" || HARNESS_OPTIONS.contains(&word))
             }),
@@ -232,13 +232,13 @@ impl Contents {
                 self.contains_any(&LIBRARY_MARKERS) && self.contains_any(&PROTOCOL_STRINGS)
             }
             Format::Script => {
-                let is_starter = name.has_stem("node")
+                let is_starter_template = name.has_stem("node")
                     && self.contains_any(&[STATE_VARIABLE])
                     && self.contains_any(&PROTOCOL_STRINGS);
                 let imports_library = |line: &str| {
                     line.starts_with("from maelstrom import ") || line == "import maelstrom"
                 };
-                is_starter || self.has_line(imports_library)
+                is_starter_template || self.has_code_line(imports_library)
             }
             Format::Shell => false,
         }

@@ -184,8 +184,8 @@ impl Programs {
     /// Probes each node whose path does not mention a challenge, to find out which challenges the node implements.
     fn probe_unnamed_nodes(&mut self) {
         for node in &self.candidates {
-            let is_unnamed = node.kind == Kind::Node && node.purpose == Purpose::Unknown;
-            if is_unnamed
+            let has_unknown_purpose = node.kind == Kind::Node && node.purpose == Purpose::Unknown;
+            if has_unknown_purpose
                 && !self.is_configured(node)
                 && !self.probe_results.contains_key(&node.path)
             {

@@ -157,14 +157,21 @@ impl Name {
         let innermost_workload = self
             .components
             .iter()
-            .find(|words| words.is_other_workload() || words.workload().is_some());
+            .find(|words| words.is_other_workload() || words.challenge_from_workload().is_some());
         if innermost_workload.is_some_and(Words::is_other_workload) {
             return Purpose::OtherWorkload;
         }
-        let mut workloads: Vec<u8> = self.components.iter().filter_map(Words::workload).collect();
-        workloads.dedup();
-        let number = match workloads[..] {
-            [] => self.components.iter().find_map(Words::challenge_number),
+        let mut challenges: Vec<u8> = self
+            .components
+            .iter()
+            .filter_map(Words::challenge_from_workload)
+            .collect();
+        challenges.dedup();
+        let number = match challenges[..] {
+            [] => self
+                .components
+                .iter()
+                .find_map(Words::challenge_from_digits),
             [number] => Some(number),
             _ => None,
         };
@@ -250,24 +257,24 @@ impl Words {
 
     /// Returns whether these words justify [`Confidence::Certain`].
     fn is_certain(&self) -> bool {
-        let (has_workload, has_prefix) = (
-            self.workload().is_some(),
+        let (has_workload, has_number_prefix) = (
+            self.challenge_from_workload().is_some(),
             self.contains_any(&NUMBER_PREFIXES),
         );
-        let has_part = self.number_with_part().is_some();
+        let has_part = self.number_before_part_letter().is_some();
         self.has_only_known_words()
             && (self.contains_any(&SERIES_NAMES) && (has_workload || has_part)
-                || has_part && (has_workload || has_prefix)
-                || has_prefix && has_workload)
+                || has_part && (has_workload || has_number_prefix)
+                || has_number_prefix && has_workload)
     }
 
     fn identifies_challenge(&self) -> bool {
-        self.workload().is_some() || self.challenge_number().is_some()
+        self.challenge_from_workload().is_some() || self.challenge_from_digits().is_some()
     }
 
     /// Looks for a word that stands for a workload, and returns that workload's challenge number, such as 5 for
     /// `kafka`.
-    fn workload(&self) -> Option<u8> {
+    fn challenge_from_workload(&self) -> Option<u8> {
         self.0.iter().find_map(|word| challenge_for_word(word))
     }
 
@@ -280,8 +287,8 @@ impl Words {
 
     /// Returns the challenge number if the name contains it as digits, as `3a-gossip`, `04` and `challenge_5` do.
     /// Returns `None` if the digits probably mean something else, as in `03-cleanup` or `v2`.
-    fn challenge_number(&self) -> Option<u8> {
-        self.number_with_part().or_else(|| {
+    fn challenge_from_digits(&self) -> Option<u8> {
+        self.number_before_part_letter().or_else(|| {
             let is_prefix = |word: &str| {
                 word == "c" || NUMBER_PREFIXES.contains(&word) || SERIES_NAMES.contains(&word)
             };
@@ -291,7 +298,7 @@ impl Words {
     }
 
     /// Returns the challenge number if a part letter follows it, as in `3a`.
-    fn number_with_part(&self) -> Option<u8> {
+    fn number_before_part_letter(&self) -> Option<u8> {
         self.0.windows(2).find_map(|pair| {
             let number = pair[0].parse().ok()?;
             part_letter(number, &pair[1]).map(|_| number)

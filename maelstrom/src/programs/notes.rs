@@ -40,8 +40,8 @@ impl Programs {
             }
         }
         let mut notes = String::new();
-        for (reason, names) in paths_by_reason {
-            let _ = writeln!(notes, "Not used ({reason}): {}", names.join(", "));
+        for (reason, paths) in paths_by_reason {
+            let _ = writeln!(notes, "Not used ({reason}): {}", paths.join(", "));
         }
         let entries: Vec<String> = self
             .unconfigured_suites(suites)
@@ -127,20 +127,20 @@ impl Programs {
         // confirmed node or an external file is never doubtful. For any other file, the evidence is whether the file
         // mentions the requests of a challenge. The entry is doubtful if its file lacks this evidence, or if an
         // alternative has such evidence too.
-        let has_alternative = alternatives
+        let alternative_has_evidence = alternatives
             .iter()
             .any(|other| !other.mentioned_challenges.is_empty());
         let is_doubtful = best_option.kind != Kind::Node
             && !best_option.is_external
-            && (best_option.mentioned_challenges.is_empty() || has_alternative);
+            && (best_option.mentioned_challenges.is_empty() || alternative_has_evidence);
         let mut line = if is_doubtful { "# " } else { "" }.to_owned();
         line += &self.format_entry(suite, best_option);
         if !alternatives.is_empty() {
-            let names: Vec<&str> = alternatives
+            let paths: Vec<&str> = alternatives
                 .iter()
                 .map(|other| &*other.display_path)
                 .collect();
-            let _ = write!(line, "  # or {}", names.join(", "));
+            let _ = write!(line, "  # or {}", paths.join(", "));
         }
         Some(line)
     }

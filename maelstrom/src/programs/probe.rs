@@ -38,10 +38,10 @@ pub(super) fn implemented_challenges(
     let probes = probes();
     // The probes run concurrently and slow each other down, especially if the program runs on a JVM and the machine is
     // busy. To compensate, extend the timeouts by the measured startup time multiplied by the number of probes.
-    let slack = start_time.elapsed() * probes.len() as u32;
+    let extra_time = start_time.elapsed() * probes.len() as u32;
     let run_probe = |probe| {
-        let node = Node::start(program, init_timeout.saturating_add(slack))?;
-        anyhow::Ok(passes_probe(node, probe, REPLY_TIMEOUT + slack))
+        let node = Node::start(program, init_timeout.saturating_add(extra_time))?;
+        anyhow::Ok(passes_probe(node, probe, REPLY_TIMEOUT + extra_time))
     };
     // Many programs exit on an unknown request, so each challenge gets its own process.
     let outcomes = thread::scope(|scope| {

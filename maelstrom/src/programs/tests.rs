@@ -226,7 +226,7 @@ fn suggested_config_selects_only_the_likely_node() {
 }
 
 #[test]
-fn confirmed_file_is_probed_and_remembered() {
+fn file_confirmed_by_the_user_is_tried_and_remembered() {
     let directory = create_directory(&[
         ("worker*", NODE_SCRIPT),
         ("kafka.sh*", MARKER_SCRIPT),
@@ -294,7 +294,7 @@ fn init_failure_reports_the_program_name() {
 }
 
 #[test]
-fn tied_matches_require_a_user_choice() {
+fn user_must_choose_between_equally_good_programs() {
     let directory = create_binaries(&["echo*", "my dir/counter*", "my dir/counter2*"]);
     let ambiguous_selection = select(&directory).unwrap();
     assert_eq!(format_choices(&ambiguous_selection), "1=echo");
@@ -320,7 +320,7 @@ fn tied_matches_require_a_user_choice() {
 }
 
 #[test]
-fn name_without_part_letter_is_ambiguous_for_later_parts() {
+fn unnumbered_program_ties_with_the_program_for_an_earlier_part() {
     let ambiguous_selection = select(&create_binaries(&["kafka*", "kafka-5b*"])).unwrap();
     assert_eq!(format_choices(&ambiguous_selection), "5a=kafka 5b=kafka-5b");
     assert!(
@@ -338,7 +338,7 @@ fn name_without_part_letter_is_ambiguous_for_later_parts() {
 }
 
 #[test]
-fn installed_go_program_without_source_needs_confirmation() {
+fn go_binary_needs_confirmation_if_its_source_is_missing() {
     let sources = create_directory(&[
         (
             "2uid/go.mod",

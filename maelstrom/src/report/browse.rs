@@ -179,8 +179,7 @@ fn serve_file(full_path: &Path) -> Result<Response> {
         _ => TEXT,
     };
     let stored_bytes = fs::read(full_path).with_context(|| format!("{}", full_path.display()))?;
-    // If an earlier version of Eddy wrote this page, try to regenerate the page. In all other cases, and if that fails,
-    // serve the stored file.
+    // If an earlier version of Eddy wrote this page, try to regenerate the page. The stored file is the fallback.
     let regenerated = earlier::regenerate_page(full_path, &stored_bytes).and_then(Result::ok);
     let body = regenerated.map_or(stored_bytes, String::into_bytes);
     Ok(Response::with_body(content_type, body))

@@ -114,12 +114,12 @@ fn draw_span_chart(
     }
     let last_span_end = spans.iter().map(|span| span.to).max().unwrap_or(end);
     let scale = Scale::linear(last_span_end.max(end).as_secs_f64().max(0.001));
-    let x = |at: Duration| LEFT + scale.position_of(at.as_secs_f64()) * (RIGHT - LEFT);
+    let x_of = |at: Duration| LEFT + scale.position_of(at.as_secs_f64()) * (RIGHT - LEFT);
     let bottom = TOP + ROW_HEIGHT * spans_by_row.len() as f64;
     let mut svg = new_canvas(title, bottom + 48.0, &[]);
     svg.text("title", (LEFT, 26.0), title);
     for fault in faults {
-        let (from, to) = (x(fault.from), x(fault.to).max(x(fault.from) + 1.0));
+        let (from, to) = (x_of(fault.from), x_of(fault.to).max(x_of(fault.from) + 1.0));
         let rect = svg.rect("fault", (from, TOP), (to, bottom));
         rect.with("fill", fault_color(&fault.name))
             .close_with_children(|svg| {
@@ -128,11 +128,11 @@ fn draw_span_chart(
     }
     for (index, ((_, name), spans)) in spans_by_row.iter().enumerate() {
         let y = TOP + ROW_HEIGHT * index as f64;
-        // The CSS classes "end" and "mid" (below) make text right-aligned and centered.
+        // The CSS class "end" right-aligns text. Further down, "mid" centers it.
         svg.text("end", (LEFT - 8.0, y + 16.0), name);
         svg.line("grid", (LEFT, y + ROW_HEIGHT), (RIGHT, y + ROW_HEIGHT));
         for span in spans {
-            draw_span(&mut svg, span, [x(span.from), x(span.to)], y);
+            draw_span(&mut svg, span, [x_of(span.from), x_of(span.to)], y);
         }
     }
     draw_x_ticks(&mut svg, scale, [LEFT, RIGHT], bottom);
@@ -166,7 +166,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn line_chart_extends_last_value_and_links_marks_to_operations() {
+    fn line_chart_holds_last_value_until_the_end_and_marks_link_to_operations() {
         let chart = Chart::Lines {
             title: "Stock".to_owned(),
             unit: "pieces".to_owned(),

@@ -160,13 +160,13 @@ impl Comparison {
     pub fn to_text(&self) -> String {
         let (overview, other_sections) = self.sections.split_first().expect("the runs come first");
         let run_count = self.run_urls.len();
-        let mut run_lines = Vec::new();
+        let mut overview_lines = Vec::new();
         for index in 0..run_count {
             let rows_with_values = overview
                 .rows
                 .iter()
                 .filter(|row| !["", "–"].contains(&&*row.values[index]));
-            run_lines.extend(rows_with_values.enumerate().map(|(line, row)| {
+            overview_lines.extend(rows_with_values.enumerate().map(|(line, row)| {
                 let label = if line == 0 {
                     column_label(index)
                 } else {
@@ -179,32 +179,36 @@ impl Comparison {
                 ]
             }));
         }
-        let mut lines = vec![
+        let mut table_lines = vec![
             [String::new()]
                 .into_iter()
                 .chain((0..run_count).map(column_label))
                 .collect(),
         ];
         for (index, section) in other_sections.iter().enumerate() {
-            lines.extend((index > 0).then(Vec::new));
-            lines.push(vec![section.heading().to_owned()]);
+            table_lines.extend((index > 0).then(Vec::new));
+            table_lines.push(vec![section.heading().to_owned()]);
             if section.rows.is_empty() {
-                lines.push(vec!["  none".to_owned()]);
+                table_lines.push(vec!["  none".to_owned()]);
             }
             for row in &section.rows {
                 let cells = row.cells().map(|cell| {
                     truncate_cell(&cell, (MAX_VALUE_CHARS / run_count).max(MIN_CELL_CHARS))
                 });
-                lines.push(
+                table_lines.push(
                     [format!("  {}", row.name)]
                         .into_iter()
                         .chain(cells)
                         .collect(),
                 );
             }
-            lines.extend(section.note.map(|note| vec![wrap_text(note, "  ")]));
+            table_lines.extend(section.note.map(|note| vec![wrap_text(note, "  ")]));
         }
-        format!("{}\n{}", align_columns(&run_lines), align_columns(&lines))
+        format!(
+            "{}\n{}",
+            align_columns(&overview_lines),
+            align_columns(&table_lines)
+        )
     }
 
     /// Returns the comparison as a JSON object that maps each section to its rows. In each row, the keys `a` and `b`
@@ -447,20 +451,20 @@ fn numeric_row(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<
         return None;
     }
     let format_value = |value: &Option<f64>| value.map_or("–".to_owned(), format_number);
-    let format_change = |value: &Option<f64>| Some(format_ratio(values[0]?, (*value)?));
+    let change_text = |value: &Option<f64>| Some(format_change(values[0]?, (*value)?));
     Some(ComparedRow {
         name: name.to_owned(),
         values: values.iter().map(format_value).collect(),
         changes: values
             .iter()
-            .map(|value| format_change(value).unwrap_or_default())
+            .map(|value| change_text(value).unwrap_or_default())
             .collect(),
     })
 }
 
 /// Formats a change as a percentage, or as a factor if the value at least doubled. Returns an empty string if the value
 /// is unchanged or `from` is zero.
-fn format_ratio(from: f64, to: f64) -> String {
+fn format_change(from: f64, to: f64) -> String {
     if from == to || from == 0.0 {
         return String::new();
     }
@@ -475,17 +479,17 @@ fn format_number(value: f64) -> String {
     rounded(value, 3)
 }
 
-/// Returns the first line of a cell, truncated to `chars_max` characters. A line without spaces is assumed to be a
+/// Returns the first line of a cell, truncated to `max_chars` characters. A line without spaces is assumed to be a
 /// path, and is truncated at the front, because the end of a path is more specific.
-fn truncate_cell(text: &str, chars_max: usize) -> String {
+fn truncate_cell(text: &str, max_chars: usize) -> String {
     let line = text.lines().next().unwrap_or_default();
     let length = line.chars().count();
-    if length <= chars_max {
+    if length <= max_chars {
         return line.to_owned();
     }
-    let kept_chars = chars_max - 1;
+    let kept_chars = max_chars - 1;
     if line.contains(' ') {
-        shortened(line, chars_max)
+        shortened(line, max_chars)
     } else {
         format!(
             "…{}",

@@ -11,7 +11,7 @@ const MAX_CONTRADICTIONS: usize = 50;
 /// Returns the contradictions that the workload's checker found.
 pub(super) fn from_results(results: &Results) -> Vec<Finding> {
     let candidates = results.contradictions().into_iter();
-    take_with_operations(
+    select_for_report(
         candidates.map(|found| Finding::new(found.anomaly, found.text, found.operations)),
     )
 }
@@ -19,7 +19,7 @@ pub(super) fn from_results(results: &Results) -> Vec<Finding> {
 /// Returns the contradictions of a stored run. `results` is the content of the run's `results.json`.
 pub(super) fn from_json(results: &Json) -> Vec<Finding> {
     let findings = results["explanation"]["findings"].as_array();
-    take_with_operations(findings.into_iter().flatten().map(|finding| {
+    select_for_report(findings.into_iter().flatten().map(|finding| {
         let operations = finding["operations"].as_array().into_iter().flatten();
         let operations = operations.filter_map(|index| usize::try_from(index.as_u64()?).ok());
         let [anomaly, text] =
@@ -29,7 +29,7 @@ pub(super) fn from_json(results: &Json) -> Vec<Finding> {
 }
 
 /// Drops the candidates that list no operations, and returns at most `MAX_CONTRADICTIONS` of the rest.
-fn take_with_operations(candidates: impl Iterator<Item = Finding>) -> Vec<Finding> {
+fn select_for_report(candidates: impl Iterator<Item = Finding>) -> Vec<Finding> {
     let with_operations = candidates.filter(|candidate| !candidate.operations.is_empty());
     with_operations.take(MAX_CONTRADICTIONS).collect()
 }

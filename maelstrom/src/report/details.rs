@@ -25,18 +25,19 @@ pub(super) fn write(directory: &Path, history: &History, results: &Results) -> R
             write_file(&directory.join("elle"), &format!("{anomaly}.txt"), &text)?;
         }
     }
-    let workload = results.workload().to_edn();
-    let Some(results) = workload.get("results").and_then(Value::as_map) else {
+    let workload_results = results.workload().to_edn();
+    let Some(results_by_key) = workload_results.get("results").and_then(Value::as_map) else {
         return Ok(());
     };
-    let mut results: Vec<(&Value, &Value)> = results.iter().collect();
+    let mut results_by_key: Vec<(&Value, &Value)> = results_by_key.iter().collect();
     // Sort the valid keys last, so that they are the first to be omitted.
-    results.sort_by_key(|(_, results)| Verdict::of_results(results) == Verdict::Valid);
-    results.truncate(MAX_KEYS);
+    results_by_key
+        .sort_by_key(|(_, key_results)| Verdict::of_results(key_results) == Verdict::Valid);
+    results_by_key.truncate(MAX_KEYS);
     let operations = group_by_key(history);
-    for (key, results) in results {
+    for (key, key_results) in results_by_key {
         let directory = directory.join("independent").join(file_name(key));
-        write_file(&directory, "results.edn", &format!("{results:#}\n"))?;
+        write_file(&directory, "results.edn", &format!("{key_results:#}\n"))?;
         let history = history_for_key(key, &operations);
         let lines = history.iter().map(|op| op.edn_line() + "\n");
         write_file(&directory, "history.edn", &lines.collect::<String>())?;

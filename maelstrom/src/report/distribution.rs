@@ -12,7 +12,7 @@ const BIN_COUNT: usize = 48;
 const CURVE_POINTS: usize = 400;
 
 /// The x-axis is logarithmic if the largest sample is more than this many times the smallest positive sample.
-const LOGARITHMIC_RATIO: f64 = 50.0;
+const MAX_RATIO_FOR_LINEAR_AXIS: f64 = 50.0;
 
 /// Draws the non-empty groups, and returns the plot as SVG. Returns `None` if there are no samples.
 pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> {
@@ -54,7 +54,7 @@ fn choose_scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
     let max_value = samples.clone().fold(0.0, f64::max);
     let min_value = samples.clone().filter(|sample| *sample > 0.0);
     let min_value = min_value.fold(f64::INFINITY, f64::min);
-    if max_value / min_value > LOGARITHMIC_RATIO {
+    if max_value / min_value > MAX_RATIO_FOR_LINEAR_AXIS {
         Scale::log(samples)
     } else {
         Scale::linear_above(max_value)

@@ -29,11 +29,11 @@ const TOP: f64 = 84.0;
 /// The width of the left and right margins. The left margin contains the timestamps.
 const MARGIN: f64 = 110.0;
 
-/// The default width of the diagram. The diagram grows if necessary to keep the lanes at least [`COLUMN_WIDTH_MIN`]
+/// The default width of the diagram. The diagram grows if necessary to keep the lanes at least [`LANE_SPACING_MIN`]
 /// apart.
 const WIDTH: f64 = 1200.0;
 
-const COLUMN_WIDTH_MIN: f64 = 60.0;
+const LANE_SPACING_MIN: f64 = 60.0;
 
 const LABEL_CHARS_MAX: usize = 48;
 
@@ -138,7 +138,7 @@ impl Layout {
     }
 
     fn width(&self) -> f64 {
-        WIDTH.max(2.0 * MARGIN + self.gap_count() * COLUMN_WIDTH_MIN)
+        WIDTH.max(2.0 * MARGIN + self.gap_count() * LANE_SPACING_MIN)
     }
 
     fn lanes(&self) -> Lanes {
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn long_run_diagram_is_truncated() {
+    fn diagram_of_a_long_run_is_truncated() {
         let line = |id| format!("[{id},{id},\"n0\",\"n1\",null,{{}}]\n");
         let log: String = (0..1500).map(line).collect();
         let svg = draw_diagram(&MessageTable::read(log.as_bytes()).unwrap());

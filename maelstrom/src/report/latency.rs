@@ -19,17 +19,17 @@ const QUANTILES: [(f64, &str); 4] = [
 
 /// The window length that Maelstrom uses for latency quantiles. Eddy uses the same length for long runs, and shorter
 /// windows for short runs.
-const MAX_WINDOW_SECONDS: f64 = 30.0;
+const MAELSTROM_WINDOW_SECONDS: f64 = 30.0;
 
 /// The minimum and maximum of the target number of windows. The target is the run's operation count divided by
-/// `MIN_OPERATIONS_PER_WINDOW`, clamped to this range.
+/// `TARGET_OPERATIONS_PER_WINDOW`, clamped to this range.
 const TARGET_WINDOWS_RANGE: (f64, f64) = (5.0, 20.0);
 /// The hard limit on the number of windows. A long run has more windows than the target, because each window normally
 /// covers at most 30 s. If the run would exceed this limit, its windows are made longer instead.
 const MAX_WINDOWS: f64 = 2000.0;
 
 /// The number of operations that a window should contain on average.
-const MIN_OPERATIONS_PER_WINDOW: f64 = 10.0;
+const TARGET_OPERATIONS_PER_WINDOW: f64 = 10.0;
 
 /// The outcomes and their colors, in drawing order. Rarer outcomes are drawn last, so that they appear on top.
 /// `Kind::Fail` is gray, because failed operations are often normal.
@@ -107,7 +107,7 @@ pub(super) fn draw_raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> Strin
 
 /// Plots latency quantiles for each time window. An operation belongs to the window in which it started.
 pub(super) fn draw_quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
-    let window_secs = window_seconds(timings, MAX_WINDOW_SECONDS);
+    let window_secs = window_seconds(timings, MAELSTROM_WINDOW_SECONDS);
     let title = format!("Latency: quantiles over {window_secs} s");
     let (end, scale) = (timings.end, timings.scale);
     let mut plot = Plot::over_time(&title, "latency (ms)", end, scale, faults);
@@ -154,19 +154,24 @@ fn latencies_by_window(timings: &[Timing], window_secs: f64) -> Vec<(f64, Vec<f6
     windows.collect()
 }
 
-/// Returns the window length in seconds. `seconds_max` is the length that Maelstrom uses. The result is shorter if the
-/// run would otherwise have too few windows, and longer if it would have too many.
-pub(super) fn window_seconds(timings: &Timings<'_>, seconds_max: f64) -> f64 {
+/// Returns the window length in seconds. `maelstrom_window_secs` is the default. The result is shorter if the run would
+/// otherwise have too few windows, and longer if it would have too many.
+pub(super) fn window_seconds(timings: &Timings<'_>, maelstrom_window_secs: f64) -> f64 {
     let operation_count: usize = timings.by_function.values().map(Vec::len).sum();
-    window_length(timings.end.as_secs_f64(), operation_count, seconds_max)
+    window_length(
+        timings.end.as_secs_f64(),
+        operation_count,
+        maelstrom_window_secs,
+    )
 }
 
-fn window_length(run_seconds: f64, operation_count: usize, seconds_max: f64) -> f64 {
+fn window_length(run_seconds: f64, operation_count: usize, maelstrom_window_secs: f64) -> f64 {
     let (lower_bound, upper_bound) = TARGET_WINDOWS_RANGE;
     let target_windows =
-        (operation_count as f64 / MIN_OPERATIONS_PER_WINDOW).clamp(lower_bound, upper_bound);
+        (operation_count as f64 / TARGET_OPERATIONS_PER_WINDOW).clamp(lower_bound, upper_bound);
     let lengths = [30.0, 10.0, 5.0, 2.0, 1.0, 0.5, 0.2, 0.1];
-    let fits = |length: &f64| *length <= seconds_max && run_seconds / length >= target_windows;
+    let fits =
+        |length: &f64| *length <= maelstrom_window_secs && run_seconds / length >= target_windows;
     let length = lengths.into_iter().find(fits).unwrap_or(0.1);
     if run_seconds / length > MAX_WINDOWS {
         (run_seconds / MAX_WINDOWS).ceil()
@@ -180,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn windows_match_maelstrom_in_long_runs_and_shrink_in_short_runs() {
+    fn window_length_adapts_to_the_duration_and_operation_count() {
         for (seconds, operations, length) in [
             (100_000.0, 9999, 50.0),
             (3600.0, 9999, 30.0),
@@ -191,7 +196,7 @@ mod tests {
             (3.0, 30, 0.5),
             (0.0, 0, 0.1),
         ] {
-            let actual = window_length(seconds, operations, MAX_WINDOW_SECONDS);
+            let actual = window_length(seconds, operations, MAELSTROM_WINDOW_SECONDS);
             assert_eq!(actual, length, "{seconds} s, {operations} operations");
         }
         assert_eq!(window_length(3600.0, 9999, 10.0), 10.0);

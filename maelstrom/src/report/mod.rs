@@ -180,23 +180,23 @@ pub fn write_pages(
         let (timeline_result, plots) = operations_thread.join().expect("drawing does not panic");
         (timeline_result, player.unwrap_or(Ok(())), plots)
     });
-    let mut check_write = |write_result| warn_on_write_error(&mut warnings, write_result);
-    let timeline_error = check_write(timeline_result);
-    check_write(player_result);
+    let mut warn_on_error = |write_result| warn_on_write_error(&mut warnings, write_result);
+    let timeline_error = warn_on_error(timeline_result);
+    warn_on_error(player_result);
     if let Some(table) = messages {
-        check_write(write_file("messages.svg", &lamport::draw_diagram(table)));
+        warn_on_error(write_file("messages.svg", &lamport::draw_diagram(table)));
     }
-    let raw_error = check_write(write_file("latency-raw.svg", &plots[0]));
-    let quantiles_error = check_write(write_file("latency-quantiles.svg", &plots[1]));
-    let rate_error = check_write(write_file("rate.svg", &plots[2]));
-    check_write(write_file(
+    let raw_latency_error = warn_on_error(write_file("latency-raw.svg", &plots[0]));
+    let quantiles_error = warn_on_error(write_file("latency-quantiles.svg", &plots[1]));
+    let rate_error = warn_on_error(write_file("rate.svg", &plots[2]));
+    warn_on_error(write_file(
         "anomalies.html",
         &anomalies::render_page(links.has_messages()),
     ));
     if let Some(results) = results.as_deref_mut() {
         record_report_status(
             results,
-            raw_error.or(quantiles_error),
+            raw_latency_error.or(quantiles_error),
             rate_error,
             timeline_error,
         );

@@ -55,16 +55,16 @@ pub(super) fn home_link() -> Markup {
 }
 
 /// Percent-encodes a path for use in a URL. Slashes are left unchanged.
-pub(super) fn percent_encode(name: &str) -> String {
-    let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/+".contains(&byte);
+pub(super) fn percent_encode(path: &str) -> String {
+    let is_safe = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/+".contains(&byte);
     let encode = |byte: u8| {
-        if is_unreserved(byte) {
+        if is_safe(byte) {
             char::from(byte).to_string()
         } else {
             format!("%{byte:02X}")
         }
     };
-    name.bytes().map(encode).collect()
+    path.bytes().map(encode).collect()
 }
 
 /// The badge text for a special case: the run's history is valid, but one of the run's warnings proves that the program

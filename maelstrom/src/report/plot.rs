@@ -82,17 +82,16 @@ pub(super) struct Plot {
 }
 
 impl Plot {
-    /// Creates a plot whose x-axis is the time from 0 to `end`, and shades the fault intervals. `label` and `y` are the
-    /// label and the scale of the y-axis.
+    /// Creates a plot whose x-axis is the time from 0 to `end`, and shades the fault intervals.
     pub fn over_time(
         title: &str,
-        label: &str,
+        y_label: &str,
         end: Duration,
-        y: Scale,
+        y_scale: Scale,
         faults: &[FaultInterval],
     ) -> Plot {
         let time = Scale::linear(end.as_secs_f64().max(0.001));
-        let mut plot = Plot::with_axes(title, ("time (s)", time), (label, y), 0.0);
+        let mut plot = Plot::with_axes(title, ("time (s)", time), (y_label, y_scale), 0.0);
         plot.shade_faults(faults);
         plot
     }
@@ -194,14 +193,15 @@ impl Plot {
         let [min, lower_quartile, median, upper_quartile, max] =
             quantiles.map(|value| self.to_pixels((value, 0.0)).0);
         let path = format!(
-            "M{l} {y}H{a}M{b} {y}H{g}M{l} {t}V{u}M{g} {t}V{u}M{a} {t}H{b}V{u}H{a}zM{m} {t}V{u}",
-            l = px(min),
-            a = px(lower_quartile),
-            m = px(median),
-            b = px(upper_quartile),
-            g = px(max),
-            t = px(y - 6.0),
-            u = px(y + 6.0),
+            "M{min} {y}H{q1}M{q3} {y}H{max}M{min} {top}V{bottom}M{max} {top}V{bottom}\
+             M{q1} {top}H{q3}V{bottom}H{q1}zM{median} {top}V{bottom}",
+            min = px(min),
+            q1 = px(lower_quartile),
+            median = px(median),
+            q3 = px(upper_quartile),
+            max = px(max),
+            top = px(y - 6.0),
+            bottom = px(y + 6.0),
         );
         let [min, lower_quartile, median, upper_quartile, max] =
             quantiles.map(|value| format!("{value:.3}"));

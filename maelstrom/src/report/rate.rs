@@ -10,11 +10,11 @@ use super::plot::{Plot, Scale, Series};
 
 /// The usual length of the time windows over which throughput is averaged. Maelstrom always uses this length. Eddy uses
 /// shorter windows for short runs, and longer windows for very long runs.
-const MAX_WINDOW_SECONDS: f64 = 10.0;
+const USUAL_WINDOW_SECONDS: f64 = 10.0;
 
 /// Draws the throughput over time, and returns the plot as SVG.
 pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
-    let window_secs = window_seconds(timings, MAX_WINDOW_SECONDS);
+    let window_secs = window_seconds(timings, USUAL_WINDOW_SECONDS);
     let series = timings.by_outcome().map(|(series, series_timings)| Series {
         points: rates(&series_timings, window_secs, timings.end),
         ..series

@@ -28,17 +28,17 @@ pub(super) fn render_page(
     workload: &str,
     history: &History,
     faults: &[FaultInterval],
-    anomalies: &[usize],
+    anomaly_indexes: &[usize],
     links: &Links<'_>,
 ) -> String {
-    let highlighted = anomalies.iter().copied().collect();
+    let highlighted = anomaly_indexes.iter().copied().collect();
     // The timeline does not use the column of client positions, so fill that column with -1.
     let (operations, functions) = operation_columns(workload, history, highlighted, &|_| -1);
     let data = Timeline {
         operations,
         functions,
         faults: faults.iter().map(fault_to_json).collect(),
-        anomalies,
+        anomalies: anomaly_indexes,
         // The label for each outcome code. The last code is for operations that never completed, and these are also
         // labeled `info`.
         outcomes: ["ok", "info", "fail", "info"],

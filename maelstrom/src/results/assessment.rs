@@ -15,7 +15,7 @@ use crate::suite::Suite;
 
 /// At least one in this many runs must have a verdict. Otherwise the assessment is inconclusive. This matters for a
 /// swarm (a search over many randomized runs), in which some runs may end without a verdict.
-const RUNS_PER_VERDICT_MAX: usize = 4;
+const MAX_RUNS_PER_VERDICT: usize = 4;
 
 /// The conclusion that a set of runs supports about a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,11 +31,14 @@ pub enum Assessment {
 impl Assessment {
     /// Assesses the runs of a suite.
     pub fn from_runs(suite: &Suite, runs: &[RunResult]) -> Assessment {
-        let flaws: Vec<String> = runs.iter().filter_map(RunResult::bug_reason).collect();
-        if let Some(first_flaw) = flaws.first() {
+        let bug_reasons: Vec<String> = runs.iter().filter_map(RunResult::bug_reason).collect();
+        if let Some(first_reason) = bug_reasons.first() {
             return Assessment::NotSolved(match runs.len() {
-                1 => first_flaw.clone(),
-                runs => format!("{} of {runs} runs failed. {first_flaw}", flaws.len()),
+                1 => first_reason.clone(),
+                run_count => format!(
+                    "{} of {run_count} runs failed. {first_reason}",
+                    bug_reasons.len()
+                ),
             });
         }
         let misses = missed_targets(runs, &suite.limits, "Fly.io's limit");
@@ -56,7 +59,7 @@ impl Assessment {
             .iter()
             .filter(|run| run.outcome() == Outcome::Passed)
             .count();
-        if passed_count * RUNS_PER_VERDICT_MAX < runs.len() {
+        if passed_count * MAX_RUNS_PER_VERDICT < runs.len() {
             // If Maelstrom's checker crashed on a history that Eddy accepts, report that as the reason.
             let unchecked_run = runs.iter().find(|run| run.is_valid_in_eddy);
             if let Some(Outcome::Inconclusive(reason)) = unchecked_run.map(RunResult::outcome) {
@@ -69,8 +72,9 @@ impl Assessment {
         }
         // A challenge with partitions counts as solved only if a partition dropped a message in at least one run. A run
         // in which the partitions dropped nothing has the `UntestedFault` warning.
-        let is_untested = |run: &RunResult| run.warning(WarningKind::UntestedFault).is_some();
-        if suite.challenge.is_some() && !runs.is_empty() && runs.iter().all(is_untested) {
+        let has_untested_fault =
+            |run: &RunResult| run.warning(WarningKind::UntestedFault).is_some();
+        if suite.challenge.is_some() && !runs.is_empty() && runs.iter().all(has_untested_fault) {
             let reason = "No partition dropped a message, so more seeds are needed";
             return Assessment::Inconclusive(reason.to_owned());
         }
@@ -138,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn bug_warning_fails_suite_despite_valid_verdict() {
+    fn warning_that_proves_a_bug_fails_the_suite() {
         let reason = "1 of 2 runs failed. Valid, but a warning proves a bug: n0 did something";
         for kind in [WarningKind::UnreadableWrites, WarningKind::MalformedLine] {
             let result = result_with_warnings([None, Some(kind)]);
@@ -149,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn fault_must_be_tested_by_at_least_one_run() {
+    fn partition_must_drop_a_message_in_at_least_one_run() {
         let untested = Some(WarningKind::UntestedFault);
         assert_eq!(
             result_with_warnings([untested, None]).assessment(),
@@ -165,7 +169,7 @@ mod tests {
 
     #[test]
     fn overload_excuses_only_latency_and_only_for_our_solution() {
-        for (is_ours, average, msgs_per_op, expected) in [
+        for (is_ours, load_average, msgs_per_op, expected) in [
             (true, 4.0, 1.0, "inconclusive"),
             (true, 1.0, 1.0, "not solved"),
             (true, 4.0, 31.0, "not solved"),
@@ -178,7 +182,10 @@ mod tests {
             ];
             let mut result = SuiteResult::example("3d", &[&metrics]);
             result.suite.is_final_or_simple_solution = is_ours;
-            result.runs[0].load = Some(Load { average, cores: 2 });
+            result.runs[0].load = Some(Load {
+                average: load_average,
+                cores: 2,
+            });
             assert_eq!(result.assessment().name(), expected);
             assert_eq!(result.is_excused_by_overload(), expected == "inconclusive");
         }

@@ -39,12 +39,12 @@ impl RunResult {
                 "Slow, which makes the run invalid: {evidence}"
             )));
         }
-        let bug = self.bug_warning()?;
-        let status_label = match bug.kind.recovery_status()? {
+        let bug_warning = self.bug_warning()?;
+        let status_label = match bug_warning.kind.recovery_status()? {
             RecoveryStatus::Lost => "Lost",
             _ => "Stuck",
         };
-        let evidence = &bug.first;
+        let evidence = &bug_warning.first;
         let cause = self.explanation.as_deref().and_then(first_statement);
         let reason = match cause {
             _ if self.verdict()? == Verdict::Valid => {
@@ -98,17 +98,17 @@ mod tests {
     }
 
     #[test]
-    fn late_values_are_tolerated_only_in_a_swarm_without_other_anomalies() {
-        let flaw = |anomalies, is_in_swarm| {
+    fn late_values_are_tolerated_only_as_the_sole_anomaly_of_a_swarm_run() {
+        let bug_reason = |anomalies, is_in_swarm| {
             run_with_warning(anomalies, WarningKind::LateValues, is_in_swarm).bug_reason()
         };
-        assert_eq!(flaw(&["unseen"], true), None);
+        assert_eq!(bug_reason(&["unseen"], true), None);
         assert_eq!(
-            flaw(&["unseen"], false).unwrap(),
+            bug_reason(&["unseen"], false).unwrap(),
             "Slow, which makes the run invalid: evidence"
         );
         assert_eq!(
-            flaw(&["lost-write", "unseen"], true).unwrap(),
+            bug_reason(&["lost-write", "unseen"], true).unwrap(),
             "Invalid: cause."
         );
     }

@@ -82,7 +82,7 @@ impl Reference {
 
     /// Returns whether this is our hardened solution, in any of its configurations.
     pub fn is_solution(&self) -> bool {
-        !self.args.iter().any(|word| selects_step(word))
+        !self.args.iter().any(|arg| selects_step(arg))
     }
 
     /// Returns whether this is our one-file solution.

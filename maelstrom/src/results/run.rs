@@ -209,22 +209,26 @@ impl RunResult {
             return outcome;
         }
         // `first` describes the first occurrence of the problem.
-        let bug = self.bug_warning().map(|bug| &*bug.first);
-        let (headline, detail) = match (verdict, bug, self.denied_warnings.as_deref()) {
+        let bug_evidence = self.bug_warning().map(|warning| &*warning.first);
+        let (headline, detail) = match (verdict, bug_evidence, self.denied_warnings.as_deref()) {
             (Verdict::Valid, None, None) => return Outcome::Passed,
             (Verdict::Valid, None, denied_warnings) => {
                 ("Valid, but --deny-warnings fails it", denied_warnings)
             }
-            (Verdict::Valid, bug, _) => ("Valid, but a warning proves a bug", bug),
+            (Verdict::Valid, bug_evidence, _) => {
+                ("Valid, but a warning proves a bug", bug_evidence)
+            }
             (Verdict::Unknown, None, _) if self.is_valid_in_eddy => {
                 return Outcome::Inconclusive(reason("No verdict on Maelstrom", explanation));
             }
-            (Verdict::Unknown, bug, _) if self.is_valid_in_eddy => ("A warning proves a bug", bug),
+            (Verdict::Unknown, bug_evidence, _) if self.is_valid_in_eddy => {
+                ("A warning proves a bug", bug_evidence)
+            }
             (Verdict::Unknown, ..) => ("Unknown verdict", explanation),
             (Verdict::Invalid, ..) => ("Invalid", explanation),
         };
         let lacks_evidence = verdict != Verdict::Valid && !self.has_anomaly();
-        if self.may_lack_verdict && lacks_evidence && bug.is_none() {
+        if self.may_lack_verdict && lacks_evidence && bug_evidence.is_none() {
             Outcome::Inconclusive(reason(headline, detail))
         } else {
             Outcome::Bug(reason(headline, detail))

@@ -181,14 +181,14 @@ impl SuiteResult {
     /// Returns a note for the user if an overloaded machine may explain a missed target or a low request rate in any of
     /// `results`.
     pub fn load_caveat<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Option<String> {
-        let is_below_target = |result: &&SuiteResult| {
+        let has_shortfall = |result: &&SuiteResult| {
             result.actual_rate_if_low().is_some()
                 || !result.missed_goals().is_empty()
                 || !missed_targets(&result.runs, &result.suite.limits, "").is_empty()
         };
         let highest_load = results
             .into_iter()
-            .filter(is_below_target)
+            .filter(has_shortfall)
             .flat_map(|result| &result.runs)
             .filter_map(|run| run.load)
             .filter(|load| load.is_overloaded())
@@ -299,14 +299,14 @@ mod tests {
 
     #[test]
     fn only_limits_apply_if_goals_are_not_enforced() {
-        for goal_use in [GoalPolicy::ReportOnly, GoalPolicy::Waived] {
-            for (msgs_per_op, is_met) in [(24.0, true), (31.0, false)] {
+        for goal_policy in [GoalPolicy::ReportOnly, GoalPolicy::Waived] {
+            for (msgs_per_op, should_pass) in [(24.0, true), (31.0, false)] {
                 let mut result = SuiteResult::example_3d(&[msgs_per_op]);
-                result.suite.goal_policy = goal_use;
-                assert_eq!(result.is_passing(), is_met);
+                result.suite.goal_policy = goal_policy;
+                assert_eq!(result.is_passing(), should_pass);
                 assert_eq!(
                     result.missed_goals().is_empty(),
-                    goal_use == GoalPolicy::Waived
+                    goal_policy == GoalPolicy::Waived
                 );
             }
         }
@@ -314,9 +314,12 @@ mod tests {
 
     #[test]
     fn overload_is_mentioned_only_if_a_target_is_missed() {
-        let caveat = |msgs_per_op, average| {
+        let caveat = |msgs_per_op, load_average| {
             let mut result = SuiteResult::example_3d(&[msgs_per_op]);
-            result.runs[0].load = Some(Load { average, cores: 2 });
+            result.runs[0].load = Some(Load {
+                average: load_average,
+                cores: 2,
+            });
             result.caveat()
         };
         assert!(

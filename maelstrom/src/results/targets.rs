@@ -58,10 +58,10 @@ pub(super) fn missed_targets(
     target_label: &str,
 ) -> Vec<String> {
     let describe_miss = |(metric, &target): (&Metric, &f64)| {
-        let incomplete_metrics = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
+        let metrics_lacking_value = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
             !metrics.values.contains_key(metric) && !metrics.unmeasured.contains(metric)
         });
-        if let Some(metrics) = incomplete_metrics {
+        if let Some(metrics) = metrics_lacking_value {
             return Some(missing_metric_message(metric, metrics));
         }
         let value = worst_value(runs, metric).filter(|&v| !metric.is_within(v, target))?;
@@ -101,8 +101,8 @@ fn description_and_unit(metric: &Metric) -> (&str, &str) {
 
 fn missing_metric_message(metric: &Metric, metrics: &Metrics) -> String {
     let name = metric.name();
-    let similar = similar(name, metrics.values.keys().map(Metric::name));
-    match (metric, similar.first()) {
+    let similar_names = similar(name, metrics.values.keys().map(Metric::name));
+    match (metric, similar_names.first()) {
         (Metric::Workload(_), Some(suggestion)) => {
             format!("the run has no metric {name}; did you mean {suggestion}?")
         }
@@ -163,9 +163,9 @@ mod tests {
     use super::*;
     use crate::edn;
 
-    fn format_against_3d_limits(workload: &str) -> String {
+    fn format_against_3d_limits(workload_results: &str) -> String {
         let results = format!(
-            "{{:valid? true, :net {{:servers {{:msgs-per-op 24.0}}}}, :workload {workload}}}"
+            "{{:valid? true, :net {{:servers {{:msgs-per-op 24.0}}}}, :workload {workload_results}}}"
         );
         let history = history("0 invoke read nil\n0 ok read []");
         let metrics = Metrics::read(&edn::parse(&results).unwrap(), &history);

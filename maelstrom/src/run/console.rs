@@ -59,7 +59,7 @@ pub struct Console {
     logged_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
     /// The elapsed time that the progress bar currently shows, in seconds.
-    shown_second: Option<u64>,
+    shown_elapsed_secs: Option<u64>,
     shows_progress: bool,
     verbosity: Verbosity,
     operation_count: usize,
@@ -74,7 +74,7 @@ impl Console {
             log: Some(log),
             logged_bytes: Cell::new(0),
             bar: None,
-            shown_second: None,
+            shown_elapsed_secs: None,
             // When imitating Maelstrom, Eddy logs every operation instead of showing a progress bar.
             shows_progress: verbosity != Verbosity::Quiet
                 && !as_maelstrom::is_enabled()
@@ -91,21 +91,24 @@ impl Console {
         self.emit("INFO", text, self.verbosity == Verbosity::Log);
     }
 
-    /// Reports that the analysis has begun. `entries` is the length of the history.
-    pub fn begin_analysis(&mut self, entries: usize) {
+    /// Reports that the analysis has begun. `entry_count` is the length of the history.
+    pub fn begin_analysis(&mut self, entry_count: usize) {
         self.info("Analyzing...");
-        self.show_spinner_if_large("Analyzing", entries);
+        self.show_spinner_if_large("Analyzing", entry_count);
     }
 
     /// Reports that Eddy has begun to write the run's files. For a large run, this shows a temporary spinner on the
     /// terminal. Nothing is logged, because the verdict must remain the last line of the log.
-    pub fn begin_writing(&mut self, entries: usize) {
-        self.show_spinner_if_large("Writing the history and the pages of", entries);
+    pub fn begin_writing(&mut self, entry_count: usize) {
+        self.show_spinner_if_large("Writing the history and the pages of", entry_count);
     }
 
-    fn show_spinner_if_large(&mut self, activity: &str, entries: usize) {
-        if self.shows_progress && entries >= LARGE_HISTORY_ENTRIES {
-            self.show_spinner(format!("{activity} {}", counted(entries / 2, "operation")));
+    fn show_spinner_if_large(&mut self, activity: &str, entry_count: usize) {
+        if self.shows_progress && entry_count >= LARGE_HISTORY_ENTRIES {
+            self.show_spinner(format!(
+                "{activity} {}",
+                counted(entry_count / 2, "operation")
+            ));
         }
     }
 
@@ -213,11 +216,11 @@ impl Observer for Console {
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {
         // This method is called for every event of a run. Update the bar only once per second.
-        let second = Some(elapsed.as_secs());
-        if !self.shows_progress || self.shown_second == second {
+        let elapsed_secs = Some(elapsed.as_secs());
+        if !self.shows_progress || self.shown_elapsed_secs == elapsed_secs {
             return;
         }
-        self.shown_second = second;
+        self.shown_elapsed_secs = elapsed_secs;
         let message = self.progress_message(elapsed, total);
         let bar = self
             .bar

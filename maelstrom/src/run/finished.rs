@@ -114,7 +114,7 @@ impl CheckedRun {
     /// Writes the results, the log and the `latest` links. Scripts expect these files to exist once the verdict has
     /// been printed. If the run is not valid, this method first searches the run's messages for the cause.
     pub fn explain_and_write_results(&mut self) {
-        let skips_messages = self.skips_messages();
+        let skips_messages = self.should_skip_messages();
         let CheckedRun {
             finished,
             directory,
@@ -124,14 +124,14 @@ impl CheckedRun {
         } = self;
         if finished.results.verdict() != Verdict::Valid && !skips_messages {
             let results = Some(&mut finished.results);
-            let (message_table, warnings) = report::explain_first_anomaly(
+            let (message_table, read_errors) = report::explain_first_anomaly(
                 directory.path(),
                 &finished.history,
                 Some(journal),
                 results,
             );
             *messages = message_table;
-            finished.write_errors.extend(warnings);
+            finished.write_errors.extend(read_errors);
         }
         report::record_report_status(&mut finished.results, None, None, None);
         let console = &mut self.console;
@@ -150,7 +150,7 @@ impl CheckedRun {
 
     /// Returns whether the report should omit the messages. That is the case if the run was interrupted, shows no
     /// anomaly, and has too many messages to read quickly.
-    fn skips_messages(&self) -> bool {
+    fn should_skip_messages(&self) -> bool {
         self.finished.is_interrupted
             && self.finished.results.verdict() == Verdict::Unknown
             && self.journal.all().sent > MAX_MESSAGES_AFTER_INTERRUPT
@@ -158,7 +158,7 @@ impl CheckedRun {
 
     /// Writes the remaining files, using two threads.
     pub fn write_files(self) -> FinishedRun {
-        let skips_messages = self.skips_messages();
+        let skips_messages = self.should_skip_messages();
         let CheckedRun {
             mut finished,
             directory,

@@ -24,7 +24,7 @@ const LARGE_STORE_BYTES: u64 = 1_000_000_000;
 static NEW_RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
 /// Whether a run was added since the store was last measured.
-static HAS_GROWN: AtomicBool = AtomicBool::new(false);
+static HAS_STORE_GROWN: AtomicBool = AtomicBool::new(false);
 
 /// Whether this process has already printed the notice about the store's size.
 static IS_NOTICE_PRINTED: AtomicBool = AtomicBool::new(false);
@@ -44,7 +44,7 @@ pub fn create_run(workload: &str) -> Result<RunDirectory> {
 pub fn register_run(directory: &Path) {
     let mut new_runs = NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner);
     new_runs.push(directory.to_owned());
-    HAS_GROWN.store(true, Ordering::Relaxed);
+    HAS_STORE_GROWN.store(true, Ordering::Relaxed);
 }
 
 /// The directories of the runs that the previous `--watch` iteration stored.
@@ -75,7 +75,8 @@ impl PreviousRuns {
 
 /// Prints a notice if this process has added a run and the store exceeds 1 GB. The notice is printed at most once.
 pub fn warn_if_store_is_large() {
-    if IS_NOTICE_PRINTED.load(Ordering::Relaxed) || !HAS_GROWN.swap(false, Ordering::Relaxed) {
+    if IS_NOTICE_PRINTED.load(Ordering::Relaxed) || !HAS_STORE_GROWN.swap(false, Ordering::Relaxed)
+    {
         return;
     }
     let bytes = directory_size(Path::new(STORE));

@@ -103,8 +103,8 @@ pub fn run_and_check(
         // needs those commands, so the replay's command line must include `--schedule` with that file.
         replay_spec.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
-    let run = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
-    let mut record = record(&run, &command);
+    let run_plan = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
+    let mut record = record(&run_plan, &command);
     if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
         record.command = Some(resume_command.clone());
     }
@@ -118,7 +118,7 @@ pub fn run_and_check(
     recorder.console.info(&record.description);
     let launch_message = format!("launching {}", record.program.join(" "));
     recorder.console.info(&launch_message);
-    let outcome = run_cluster(&run, &directory, session, &mut recorder);
+    let outcome = run_cluster(&run_plan, &directory, session, &mut recorder);
     let mut console = recorder.finish(&mut write_errors);
     let mut outcome = outcome.inspect_err(|error| {
         // Ignore a write failure, because the run's error is printed anyway.
@@ -173,7 +173,7 @@ pub fn run_and_check(
         unchecked::write_unknown_verdict(&directory, &record, true);
     }
     console.begin_analysis(outcome.history.len());
-    let results = check_history(&run, &outcome, is_interrupted);
+    let results = check_history(&run_plan, &outcome, is_interrupted);
     if spec.config.is_simulated() && !is_interrupted && results.verdict() != Verdict::Valid {
         outcome
             .warnings
@@ -201,9 +201,9 @@ pub fn run_and_check(
     };
     if spec.config.is_simulated() {
         checked_run.find_cause_by_replay(&|intervention| {
-            let replay = run.replay_plan();
+            let replay = run_plan.replay_plan();
             replay.faults.borrow_mut().intervene(intervention);
-            run.simulate(replay).ok()?.into_checked_history()
+            run_plan.simulate(replay).ok()?.into_checked_history()
         });
     }
     checked_run.explain_and_write_results();
@@ -212,52 +212,59 @@ pub fn run_and_check(
 
 /// Checks the recorded history of a run. If the run is an official test of a Fly.io challenge, also compares its
 /// metrics with the challenge's limits.
-fn check_history(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
+fn check_history(run_plan: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
     let history = &outcome.history;
     let net = outcome.net_stats();
-    let mut results = check::check(history, &*run.test.workload, &run.settings, Some(net));
+    let mut results = check::check(
+        history,
+        &*run_plan.test.workload,
+        &run_plan.settings,
+        Some(net),
+    );
     if is_interrupted {
         results.interrupt(outcome.ended_at);
     }
     let metrics = Metrics::read(&results.to_edn(), history);
-    let challenges = run.official().iter();
-    let limits = challenges.filter_map(|suite| format_against_limits(suite, &metrics));
-    results.set_targets(limits.collect());
+    let official_suites = run_plan.official().iter();
+    let comparisons = official_suites.filter_map(|suite| format_against_limits(suite, &metrics));
+    results.set_targets(comparisons.collect());
     results
 }
 
 /// Runs the nodes and the clients.
 fn run_cluster(
-    run: &RunPlan<'_>,
+    run_plan: &RunPlan<'_>,
     directory: &RunDirectory,
     session: Option<LiveSession<'_>>,
     recorder: &mut Recorder,
 ) -> Result<Outcome> {
-    let config = &run.test.config;
+    let config = &run_plan.test.config;
     let log_dir = directory.file("node-logs");
-    let mut plan = Plan {
+    let mut runner_plan = Plan {
         message_log: recorder.take_message_log(),
         log_sent: config.log_net_send,
         log_received: config.log_net_recv,
-        ..run.runner_plan()
+        ..run_plan.runner_plan()
     };
     if config.is_simulated() {
-        let mut host = run
+        let mut host = run_plan
             .supervised_host(Some(&log_dir))?
             .echo_stderr(config.log_stderr);
-        return Ok(runner::run(plan, &mut host, recorder));
+        return Ok(runner::run(runner_plan, &mut host, recorder));
     }
-    let mut host = run.process_host(&log_dir)?.echo_stderr(config.log_stderr);
+    let mut host = run_plan
+        .process_host(&log_dir)?
+        .echo_stderr(config.log_stderr);
     if let Some(session) = session {
         host = host.watch_states(true);
         let waker = host.waker()?;
         session
             .live
             .attach_run(directory.path(), move || waker.wake());
-        plan.prefix = session.prefix.map(|(prefix, _)| prefix);
-        plan.steering = Some(Box::new(session.commands));
+        runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
+        runner_plan.steering = Some(Box::new(session.commands));
     }
-    Ok(runner::run(plan, &mut host, recorder))
+    Ok(runner::run(runner_plan, &mut host, recorder))
 }
 
 /// Writes the failure reason and the report for a run that aborted.

@@ -66,7 +66,7 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
 pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let crash = error.downcast_ref::<Crashed>();
     let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
-    let ending = if crash.is_some() || spec.config.command().is_err() {
+    let termination = if crash.is_some() || spec.config.command().is_err() {
         RunTermination::Aborted
     } else if error.is::<CannotSimulate>() {
         RunTermination::NotSimulated
@@ -75,7 +75,7 @@ pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResu
     };
     RunResult {
         seed: Some(seed.0),
-        termination: ending,
+        termination,
         replay_command: Some(command_line(spec, seed)),
         directory: crash.map(|crash| crash.directory.clone()),
         ..RunResult::aborted(cause)
@@ -108,9 +108,9 @@ impl FinishedRun {
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
     let record = record(plan, &plan.test.config.command()?);
     // `store` returns the path of a file in the run's directory.
-    let mut page = run.store(Path::new("store"), &record, Some(report::write))?;
-    page.pop();
-    Ok(page)
+    let mut path = run.store(Path::new("store"), &record, Some(report::write))?;
+    path.pop();
+    Ok(path)
 }
 
 /// Returns the result of an in-memory run.
@@ -148,9 +148,10 @@ fn result_from_checkers(
     warnings: &[Warning],
     denies_warnings: bool,
 ) -> RunResult {
-    let lines = [summarize_by_kind(warnings), results.remarks()].concat();
+    let warning_lines = [summarize_by_kind(warnings), results.remarks()].concat();
     // With `--deny-warnings`, any warning makes a valid run fail.
-    let is_denied = denies_warnings && results.verdict() == Verdict::Valid && !lines.is_empty();
+    let fails_due_to_warnings =
+        denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();
     let edn = results.to_edn();
     RunResult {
         is_valid_in_eddy: is_valid_in_eddy(&edn),
@@ -158,7 +159,7 @@ fn result_from_checkers(
         log_lines: results.log_lines(),
         anomalies: results.failures(),
         warnings: warnings.to_vec(),
-        denied_warnings: is_denied.then(|| lines.join("\n")),
+        denied_warnings: fails_due_to_warnings.then(|| warning_lines.join("\n")),
         ..RunResult::from_metrics(Metrics::read(&edn, history))
     }
 }

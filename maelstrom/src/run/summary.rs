@@ -85,7 +85,7 @@ impl Summary<'_> {
     pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
         match output {
             Output::Json => {
-                self.bug_line().into_iter().for_each(eprint_line);
+                self.missed_bug_line().into_iter().for_each(eprint_line);
                 return print(&format!("{:#}", json()));
             }
             // Eddy was started under the name `maelstrom`, so it imitates Maelstrom's output.
@@ -165,14 +165,14 @@ impl Summary<'_> {
         if let (None, Some(directory)) = (&self.page, self.directory) {
             lines.push(format!("files:  {}", directory.display()));
         }
-        lines.extend(self.bug_line());
+        lines.extend(self.missed_bug_line());
         lines.push(verdict_line(verdict).to_owned());
         lines
     }
 
     /// Returns a line that reports a missed bug, if there is one. A bug was missed if a warning proves it but the
     /// verdict is not `Invalid`.
-    fn bug_line(&self) -> Option<String> {
+    fn missed_bug_line(&self) -> Option<String> {
         let bug = self
             .run
             .warnings

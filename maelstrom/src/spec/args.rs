@@ -38,7 +38,7 @@ impl TestArgs {
     /// Parses the arguments that follow `eddy test`. The real command requires `--bin`, but this function does not.
     /// `workbench` is the registry of workloads, each of which can define its own options.
     pub(super) fn parse(
-        words: impl IntoIterator<Item = OsString>,
+        arguments: impl IntoIterator<Item = OsString>,
         workbench: &Workbench,
     ) -> Result<TestArgs> {
         let command = TestArgs::augment_args(Command::new("eddy test"))
@@ -46,7 +46,7 @@ impl TestArgs {
             .no_binary_name(true)
             .mut_arg("bin", |bin| bin.required(false));
         let matches = with_workload_options(command, &workbench.workloads)
-            .try_get_matches_from(words)
+            .try_get_matches_from(arguments)
             .map_err(|error| anyhow!(error_summary(&error)))?;
         let mut args = TestArgs::from_arg_matches(&matches)?;
         args.config.workload_options = workload_option_values(&matches, &workbench.workloads);
@@ -67,9 +67,9 @@ impl TestConfig {
     /// # Errors
     ///
     /// Returns an error if `eddy test` does not accept an argument, or if a suite cannot use it, as with `--bin`.
-    pub fn of_suite(words: &[String], workbench: &Workbench) -> Result<TestConfig> {
+    pub fn of_suite(arguments: &[String], workbench: &Workbench) -> Result<TestConfig> {
         let (config, reporting) =
-            TestArgs::parse(words.iter().map(Into::into), workbench)?.into_parts();
+            TestArgs::parse(arguments.iter().map(Into::into), workbench)?.into_parts();
         let suite_advice = "give it to `eddy suite` itself, before the --";
         let single_test_advice = "give it to `eddy test`";
         let misplaced_options = [

@@ -45,8 +45,7 @@ pub struct TestConfig {
     /// Let each seed choose the cluster, the load and the faults
     ///
     /// With a challenge, Eddy limits the choices and stops at the first bug, or after 1 minute (3 minutes if not
-    /// simulated); --nemesis adds faults. With -w, the limits come from --node-count, --concurrency, --latency and
-    /// --nemesis.
+    /// simulated); --nemesis adds faults. With -w, the limits are --node-count, --concurrency, --latency and --nemesis.
     #[arg(long, conflicts_with = "schedule", display_order = 2)]
     pub swarm: bool,
 

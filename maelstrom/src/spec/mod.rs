@@ -91,7 +91,7 @@ impl TestSpec {
         let mut warnings: Vec<String> = config
             .workload_options
             .keys()
-            .filter(|name| workload_options.iter().all(|spec| spec.name != **name))
+            .filter(|name| workload_options.iter().all(|option| option.name != **name))
             .map(|name| format!("--{name} has no effect on this workload"))
             .collect();
         let has_faults = !config.faults().is_empty() || config.swarm;
@@ -144,16 +144,16 @@ impl TestConfig {
             nodes,
             ..defaults
         };
-        for spec in workload.options() {
-            if let Some(value) = self.workload_options.get(&*spec.name) {
-                settings.options.set(spec.name, value);
+        for option in workload.options() {
+            if let Some(value) = self.workload_options.get(&*option.name) {
+                settings.options.set(option.name, value);
             }
         }
         let mut faults = workbench.faults.clone();
         workload
             .faults(&settings)
             .into_iter()
-            .for_each(|spec| faults.add(spec));
+            .for_each(|fault| faults.add(fault));
         values::check_clients(&settings)?;
         self.check_faults(&faults)?;
         self.check_adversary(&settings)?;
@@ -247,8 +247,8 @@ mod tests {
             ("--log-stderr --seeds 3", Some("--log-stderr")),
             ("--log-stderr", None),
         ] {
-            let problems = spec(arguments).unwrap().ineffective_options();
-            let name = problems.first().and_then(|text| text.split(' ').next());
+            let warnings = spec(arguments).unwrap().ineffective_options();
+            let name = warnings.first().and_then(|text| text.split(' ').next());
             assert_eq!(name, expected, "{arguments}");
         }
     }

@@ -15,7 +15,7 @@ pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
     let faults = run.fault_names();
     // Record the interval between faults only if some fault runs on a timer. In a swarm (a series of randomized runs),
     // the seed chooses the faults, so the configured interval is not recorded.
-    let has_interval = !config.timed_faults().is_empty() && !config.swarm;
+    let has_fault_interval = !config.timed_faults().is_empty() && !config.swarm;
     RunRecord {
         eddy: crate::VERSION.to_owned(),
         description: format!("seed {seed}: {}", run.summary()),
@@ -26,7 +26,7 @@ pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
         // changed.
         program_stamp: Some(stamp(config)),
         latency_dist: Some(run.latency.distribution().to_string()),
-        fault_interval_s: has_interval.then_some(config.nemesis_interval().as_secs_f64()),
+        fault_interval_s: has_fault_interval.then_some(config.nemesis_interval().as_secs_f64()),
         faults,
         ..RunRecord::new(spec.workload.name(), &run.settings, seed)
     }

@@ -280,19 +280,20 @@ impl RunPlan<'_> {
     /// user requested another periodic fault, every run of the swarm injects it.
     fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
-        let mut timed_names = config.timed_faults();
+        let mut periodic_fault_names = config.timed_faults();
         if self.swarm_sample.is_some() {
-            timed_names.retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
+            periodic_fault_names
+                .retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
         }
         let adversary = config.adversary().filter(|_| self.swarm_sample.is_none());
-        let timed_schedules = timed_names
+        let periodic_schedules = periodic_fault_names
             .iter()
             .map(|name| faults.find(name).expect("the test's faults exist"))
             .map(|spec| spec.schedule(config.nemesis_interval()));
         adversary
             .map(Adversary::always)
             .into_iter()
-            .chain(timed_schedules)
+            .chain(periodic_schedules)
             .chain(self.swarm_sample.iter().flat_map(Configuration::schedules))
             .collect()
     }
@@ -394,13 +395,13 @@ mod tests {
         let test =
             parse_spec("-w lin-kv --swarm --node-count 4 --concurrency 4n --latency 20 --nemesis loss,latency-spike")
                 .unwrap();
-        let (mut sizes, mut clients) = (BTreeSet::new(), BTreeSet::new());
+        let (mut cluster_sizes, mut clients_per_node) = (BTreeSet::new(), BTreeSet::new());
         let mut faults = BTreeSet::new();
         for seed in 0..50 {
             let run = RunPlan::new(&test, Seed(seed)).unwrap();
-            clients.insert(run.settings.concurrency / run.settings.nodes.len());
+            clients_per_node.insert(run.settings.concurrency / run.settings.nodes.len());
             assert!(run.latency.mean() <= Duration::from_millis(20));
-            sizes.insert(run.settings.nodes.len());
+            cluster_sizes.insert(run.settings.nodes.len());
             let first_word = |text: &String| text.split(' ').next().unwrap().to_owned();
             faults.insert(
                 run.fault_descriptions()
@@ -410,8 +411,8 @@ mod tests {
                     .join(" "),
             );
         }
-        assert_eq!(sizes, (2..=4).collect());
-        assert_eq!(Vec::from_iter(clients), [2, 4]);
+        assert_eq!(cluster_sizes, (2..=4).collect());
+        assert_eq!(Vec::from_iter(clients_per_node), [2, 4]);
         // The swarm samples `loss` for only some seeds. It cannot sample `latency-spike`, so every run has that fault.
         assert_eq!(Vec::from_iter(faults), ["latency", "latency loss"]);
     }
@@ -428,9 +429,9 @@ mod tests {
         assert_eq!(outages("--swarm --nemesis delay"), [Outage::Lag; 15]);
         // The adversary only partitions the network, so `Outage::Restart` must not occur. `Outage::Crash` may occur:
         // its nodes never return, which looks like a partition to the other nodes.
-        let with_partitions = outages("--swarm --nemesis adversary");
-        assert!(with_partitions.contains(&Outage::Crash));
-        assert!(!with_partitions.contains(&Outage::Restart));
+        let adversary_outages = outages("--swarm --nemesis adversary");
+        assert!(adversary_outages.contains(&Outage::Crash));
+        assert!(!adversary_outages.contains(&Outage::Restart));
         assert!(outages("--swarm --nemesis kill").contains(&Outage::Restart));
     }
 

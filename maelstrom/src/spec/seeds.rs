@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_and_conflicting_seeds_are_rejected() {
+    fn invalid_seed_options_are_rejected() {
         for text in ["0", "-1", "5..4", "..4", "1..=4", "many", ""] {
             assert!(resolve(text, None).unwrap_err().contains("201..400"));
         }

@@ -42,10 +42,10 @@ pub struct Suite {
     /// The path of the node program, relative to the suite file or to `--bin-dir`.
     pub bin: String,
     /// The node's arguments.
-    #[serde(default, deserialize_with = "words")]
+    #[serde(default, deserialize_with = "deserialize_args")]
     pub args: Vec<String>,
     /// The command-line options to pass to `eddy test`.
-    #[serde(deserialize_with = "words")]
+    #[serde(deserialize_with = "deserialize_args")]
     pub options: Vec<String>,
     /// The limits that Fly.io sets.
     #[serde(default, rename = "fly")]
@@ -90,7 +90,7 @@ impl GoalPolicy {
 
 /// Deserializes command-line arguments, given either as a list or as a single string. A string is split into words as a
 /// shell would split it.
-fn words<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+fn deserialize_args<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
     enum Words {
@@ -292,13 +292,13 @@ mod tests {
             suites[0].target(&Metric::Workload("lost-count".into())),
             Some(0.0)
         );
-        for (mistake, expected) in [
+        for ((original, mistake), expected) in [
             (("max = 5", "maximum = 5"), "there is no metric maximum"),
             (("Lee'", "Lee"), "unclosed quote"),
             (("options =", "option ="), "unknown field `option`"),
             (("bin = \"node\"", ""), "missing field `bin`"),
         ] {
-            let error = Suite::parse(&text.replace(mistake.0, mistake.1)).unwrap_err();
+            let error = Suite::parse(&text.replace(original, mistake)).unwrap_err();
             assert!(error.to_string().contains(expected), "{error}");
         }
     }

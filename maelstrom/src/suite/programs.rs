@@ -16,8 +16,8 @@ const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 pub const ONE_FILE_ARGS: [&str; 2] = ["--strategy", "simple"];
 
 /// Returns whether a node argument is an option that selects a lesson step.
-pub fn selects_step(word: &str) -> bool {
-    let name = word.split_once('=').map_or(word, |(name, _)| name);
+pub fn selects_step(arg: &str) -> bool {
+    let name = arg.split_once('=').map_or(arg, |(name, _)| name);
     STEP_OPTIONS.contains(&name)
 }
 
@@ -31,7 +31,7 @@ impl Suite {
         bin_dir: Option<&Path>,
         node_args: &[String],
     ) -> Vec<Suite> {
-        let is_other_program = bin.is_some() || node_args.iter().any(|word| selects_step(word));
+        let is_other_program = bin.is_some() || node_args.iter().any(|arg| selects_step(arg));
         let is_bundled = bin.is_none() && bin_dir.is_none();
         if is_other_program {
             suites = Suite::filter_for_other_program(suites);

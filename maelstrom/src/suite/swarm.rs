@@ -59,7 +59,7 @@ impl Requirements {
         let scale = self.scale;
         // Runs whose seed is a multiple of 4 also use `--preempt`. Each sequence has an odd length, so that every
         // strategy gets some of those seeds.
-        match (self.nodes, self.loses_messages(), scale.has_leader) {
+        match (self.nodes, self.may_lose_messages(), scale.has_leader) {
             (1, ..) if self.faults.is_empty() => &[H],
             (1, ..) | (_, false, _) => &[R, H, R],
             (_, true, false) => &[R, H, A, R, A],
@@ -67,7 +67,7 @@ impl Requirements {
         }
     }
 
-    fn loses_messages(&self) -> bool {
+    fn may_lose_messages(&self) -> bool {
         let drops_messages =
             |fault: &String| ["partition", Adversary::NAME].contains(&fault.as_str());
         self.has_partitions || self.faults.iter().any(drops_messages)
@@ -124,7 +124,7 @@ impl Requirements {
         let strategy_faults: &[&str] = match strategy {
             Strategy::HighLoad | Strategy::NoFaults => return Vec::new(),
             Strategy::Adversary => &[Adversary::NAME],
-            Strategy::RandomFaults if self.loses_messages() => &UNRELIABLE_NETWORK_FAULTS,
+            Strategy::RandomFaults if self.may_lose_messages() => &UNRELIABLE_NETWORK_FAULTS,
             Strategy::RandomFaults => &[SLOW_NETWORK_FAULT],
         };
         // The adversary injects the faults of an unreliable network itself.
@@ -165,7 +165,7 @@ mod tests {
 
     /// Returns the distinct fault lists that the strategies use on five nodes, sorted and separated by ` | `. A
     /// strategy without faults contributes an empty list.
-    fn faults(requested: &[&str], has_partitions: bool) -> String {
+    fn fault_lists(requested: &[&str], has_partitions: bool) -> String {
         let requirements = Requirements {
             scale: Scale::SMALL,
             nodes: 5,
@@ -181,15 +181,15 @@ mod tests {
     }
 
     #[test]
-    fn loss_requires_partitions_and_kill_requires_opt_in() {
-        assert_eq!(faults(&[], false), " | delay");
-        assert_eq!(faults(&["kill"], false), " | delay,kill");
+    fn loss_is_injected_only_with_partitions_and_kills_only_on_request() {
+        assert_eq!(fault_lists(&[], false), " | delay");
+        assert_eq!(fault_lists(&["kill"], false), " | delay,kill");
         assert_eq!(
-            faults(&[], true),
+            fault_lists(&[], true),
             " | adversary | partition,one-way,loss,delay"
         );
         assert_eq!(
-            faults(&["partition", "kill"], false),
+            fault_lists(&["partition", "kill"], false),
             " | adversary,kill | partition,one-way,loss,delay,kill"
         );
     }

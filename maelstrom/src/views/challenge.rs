@@ -37,14 +37,14 @@ impl ChallengeReport<'_> {
     pub fn print(&self, detail_index: Option<usize>) {
         // A search for bugs (`--swarm`) has its own report.
         if let Purpose::Search(strategies) = &self.jobs[0].purpose {
-            let screen = SwarmReport {
+            let swarm_report = SwarmReport {
                 name: &self.challenge.name,
                 config: self.config,
                 reporting: self.reporting,
                 strategies,
                 result: &self.results[0],
             };
-            return screen.print(detail_index.is_none());
+            return swarm_report.print(detail_index.is_none());
         }
         let program = self.config.program().display().to_string();
         let suites = self.challenge.suites.iter().cloned();
@@ -114,27 +114,27 @@ impl ChallengeReport<'_> {
         };
         remarks.extend(caveat.map(|caveat| wrap_text(&caveat, "")));
         remarks.extend(format_warnings(result));
-        let mut parts = vec![String::from_iter(
+        let mut sections = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
         )];
-        parts.extend(format_metrics(line, result));
-        let mut links = Vec::new();
+        sections.extend(format_metrics(line, result));
+        let mut footer_rows = Vec::new();
         if let Some(command) = featured_run
             .and_then(|run| run.replay_command.as_ref())
             .filter(|_| assessment != Assessment::Solved)
         {
-            links.push(vec!["replay:".to_owned(), command.clone()]);
+            footer_rows.push(vec!["replay:".to_owned(), command.clone()]);
         }
         if let Some(report) = featured_run.and_then(RunResult::report_path) {
-            links.push(vec!["report:".to_owned(), report.display().to_string()]);
+            footer_rows.push(vec!["report:".to_owned(), report.display().to_string()]);
         }
-        links.extend(
+        footer_rows.extend(
             self.next_steps(spec, result, featured_run)
                 .into_iter()
                 .map(|step| vec!["next:".to_owned(), step]),
         );
-        parts.push(align_columns(&links));
-        parts.join("\n").trim_end().to_owned()
+        sections.push(align_columns(&footer_rows));
+        sections.join("\n").trim_end().to_owned()
     }
 
     /// Returns the commands that the user could run next. Most end with a shell comment that says what they do.
@@ -279,11 +279,11 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
 /// explanation's first line and any indented lines directly below it, so those lines are left out. Any node output in
 /// the explanation has already been truncated.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
-    let report = run
+    let explanation = run
         .explanation
         .as_ref()
         .filter(|_| run.bug_reason().is_some() && run.metrics().is_none())?;
-    let lines: Vec<&str> = report
+    let lines: Vec<&str> = explanation
         .lines()
         .skip(1)
         .skip_while(|line| line.starts_with(' '))

@@ -171,8 +171,8 @@ fn to_xml(suite: &str, start_time: &ZonedDateTime, cases: &[Case]) -> String {
                         CaseOutcome::Error(failure_text) => {
                             error message=(first_line(failure_text)) type="broke-off" { (sanitize_xml(failure_text)) }
                         }
-                        CaseOutcome::Skipped(failure_text) => {
-                            skipped message=(first_line(failure_text)) { (sanitize_xml(failure_text)) }
+                        CaseOutcome::Skipped(reason) => {
+                            skipped message=(first_line(reason)) { (sanitize_xml(reason)) }
                         }
                     }
                 }
@@ -187,8 +187,8 @@ fn to_xml(suite: &str, start_time: &ZonedDateTime, cases: &[Case]) -> String {
     )
 }
 
-fn first_line(failure_text: &str) -> String {
-    sanitize_xml(failure_text.lines().next().unwrap_or_default())
+fn first_line(text: &str) -> String {
+    sanitize_xml(text.lines().next().unwrap_or_default())
 }
 
 /// Returns the host name. If it is unknown, returns `localhost`, as the JUnit schema requires.

@@ -44,7 +44,7 @@ struct Entry {
 impl Entry {
     /// Creates the entry for a step of the lesson. If the step is a final solution, its label includes the command-line
     /// flags that select that solution.
-    fn of_step(step: &Reference, result: SuiteResult) -> Entry {
+    fn for_step(step: &Reference, result: SuiteResult) -> Entry {
         let flags = step.args.join(" ");
         let (kind, label) = if step.is_one_file_solution() {
             (Kind::Solution, format!("one file ({flags})"))
@@ -74,7 +74,7 @@ impl Entry {
         })
     }
 
-    fn cell(&self, metric: &Metric) -> String {
+    fn format_cell(&self, metric: &Metric) -> String {
         let Some(span) = self.metric_range(metric) else {
             return "–".to_owned();
         };
@@ -122,7 +122,7 @@ impl Ranking {
             steps
                 .iter()
                 .zip(results)
-                .map(|(step, result)| Entry::of_step(step, result)),
+                .map(|(step, result)| Entry::for_step(step, result)),
         );
         Ranking {
             suites,
@@ -143,22 +143,22 @@ impl Ranking {
 
     /// Describes how the metrics were measured: the number of runs, and the test harness (`Bench`) that ran them.
     fn methodology(&self) -> String {
-        let find_bench = |is_user_program: bool| {
+        let find_harness = |is_user_program: bool| {
             let mut entries = self.entries.iter();
             let entry = entries.find(|entry| (entry.kind == Kind::Own) == is_user_program);
             entry.map(|entry| entry.result.bench)
         };
-        let reference_bench = find_bench(false).unwrap_or(Bench::Simulated);
+        let reference_harness = find_harness(false).unwrap_or(Bench::Simulated);
         let harness_phrase =
-            match find_bench(true).filter(|&user_bench| user_bench != reference_bench) {
-                Some(user_bench) => {
+            match find_harness(true).filter(|&user_harness| user_harness != reference_harness) {
+                Some(user_harness) => {
                     format!(
                         "yours {} and ours {}",
-                        user_bench.phrase(),
-                        reference_bench.phrase()
+                        user_harness.phrase(),
+                        reference_harness.phrase()
                     )
                 }
-                None => reference_bench.phrase().to_owned(),
+                None => reference_harness.phrase().to_owned(),
             };
         let runs = counted(
             self.entries
@@ -197,7 +197,7 @@ impl Ranking {
                 "{marker} {}",
                 shortened(&entry.name, NAME_CHARS_MAX)
             )];
-            cells.extend(Metric::MAIN.iter().map(|metric| entry.cell(metric)));
+            cells.extend(Metric::MAIN.iter().map(|metric| entry.format_cell(metric)));
             cells.extend(self.suites.iter().map(|suite| {
                 let mark = match entry.assessment(suite) {
                     _ if !entry.result.is_correct() => "wrong",
@@ -225,34 +225,38 @@ impl Ranking {
             self.methodology(),
             table.to_text()
         );
-        for reason in self.failure_reasons() {
-            text += &format!("\n{}", wrap_text(&reason, ""));
+        for footnote in self.footnotes() {
+            text += &format!("\n{}", wrap_text(&footnote, ""));
         }
         text.trim_end().to_owned()
     }
 
     /// Returns the notes to print below the table. The first notes explain why the user's programs fail a challenge.
     /// The remaining notes are caveats about the results of any program.
-    fn failure_reasons(&self) -> Vec<String> {
-        let mut reasons = Vec::new();
+    fn footnotes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
         for entry in self.entries.iter().filter(|entry| entry.kind == Kind::Own) {
             // A program with a bug fails every challenge for the same reason, so report only the first challenge.
-            let count = if entry.result.is_correct() {
+            let reported_suite_count = if entry.result.is_correct() {
                 self.suites.len()
             } else {
                 1
             };
-            reasons.extend(self.suites[..count].iter().filter_map(|suite| {
-                let reason = entry.assessment(suite).reason()?.to_owned();
-                Some(format!("{}, {}: {reason}", entry.name, suite.short_name()))
-            }));
+            notes.extend(
+                self.suites[..reported_suite_count]
+                    .iter()
+                    .filter_map(|suite| {
+                        let reason = entry.assessment(suite).reason()?.to_owned();
+                        Some(format!("{}, {}: {reason}", entry.name, suite.short_name()))
+                    }),
+            );
         }
-        reasons.extend(
+        notes.extend(
             self.entries
                 .iter()
                 .filter_map(|entry| Some(format!("{}: {}", entry.name, entry.result.caveat()?))),
         );
-        reasons
+        notes
     }
 
     /// Returns the chart. It has one panel for each latency metric, and each panel plots that latency against messages

@@ -36,7 +36,7 @@ impl Recoveries<'_> {
     /// Returns a summary: the number of runs with each status, and the longest recovery and failover times. Returns
     /// `None` if there is no run in which the cluster recovered.
     pub fn summary(&self) -> Option<String> {
-        let (time, seed) = self.worst_time()?;
+        let (time, seed) = self.worst_recovery_time()?;
         let counts = [
             (RecoveryStatus::Recovered, "recovered"),
             (RecoveryStatus::Slow, "slow"),
@@ -52,7 +52,7 @@ impl Recoveries<'_> {
             list(counts),
             time.as_secs_f64()
         );
-        let outages = self.failovers().count();
+        let outages = self.failover_attempts().count();
         if outages > 0 {
             text += &format!(
                 " While a minority was down or cut off, the majority served in {} of {}",
@@ -86,7 +86,7 @@ impl Recoveries<'_> {
 
     /// Returns the counts, the longest times and the notes as JSON.
     pub fn to_json(&self) -> Json {
-        let worst = self.worst_time();
+        let worst = self.worst_recovery_time();
         json!({
             "recovered": self.count_with_status(RecoveryStatus::Recovered),
             "slow": self.count_with_status(RecoveryStatus::Slow),
@@ -94,7 +94,7 @@ impl Recoveries<'_> {
             "lost": self.count_with_status(RecoveryStatus::Lost),
             "worst-s": worst.map(|(time, _)| time.as_secs_f64()),
             "worst-seed": worst.map(|(_, seed)| seed),
-            "outages": self.failovers().count(),
+            "outages": self.failover_attempts().count(),
             "failovers": self.failover_times().count(),
             "worst-failover-s": self.failover_times().max().map(|time| time.as_secs_f64()),
             "notes": Vec::from_iter(self.notes()),
@@ -113,7 +113,7 @@ impl Recoveries<'_> {
 
     /// Returns the longest recovery time and the seed of that run. Only runs with the status `Recovered` or `Slow`
     /// count. If several runs tie, the first one is chosen.
-    fn worst_time(&self) -> Option<(Duration, u64)> {
+    fn worst_recovery_time(&self) -> Option<(Duration, u64)> {
         self.0
             .iter()
             .rev()
@@ -124,13 +124,14 @@ impl Recoveries<'_> {
     }
 
     /// Returns one entry per outage, whether or not the failover succeeded.
-    fn failovers(&self) -> impl Iterator<Item = &Failover> {
+    fn failover_attempts(&self) -> impl Iterator<Item = &Failover> {
         self.checked_recoveries()
             .flat_map(|recovery| &recovery.failovers)
     }
 
     /// Returns the times of the successful failovers.
     fn failover_times(&self) -> impl Iterator<Item = Duration> {
-        self.failovers().filter_map(|failover| failover.time)
+        self.failover_attempts()
+            .filter_map(|failover| failover.time)
     }
 }

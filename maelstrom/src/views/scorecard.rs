@@ -96,7 +96,7 @@ impl ScorecardLine {
         let Some(result) = self.result() else {
             return Vec::new();
         };
-        let solution = Reference::for_suite(&self.suite)
+        let reference_result = Reference::for_suite(&self.suite)
             .into_iter()
             .find(|reference| reference.args == self.suite.args)
             .map(|reference| reference.to_result(&self.suite, result.runs.len()));
@@ -106,7 +106,7 @@ impl ScorecardLine {
             metric: metric.clone(),
             user_value: result.worst(metric),
             limit: limits.get(metric).copied(),
-            reference_value: solution
+            reference_value: reference_result
                 .as_ref()
                 .and_then(|reference| reference.worst(metric)),
         };
@@ -126,9 +126,9 @@ impl ScorecardLine {
     /// Returns the comparisons to show in this line of the scorecard. The success rate is included only if some
     /// requests did not succeed.
     fn displayed_comparisons(&self) -> Vec<Comparison> {
-        let ok = self.result().and_then(|result| result.worst(&Metric::Ok));
+        let success_rate = self.result().and_then(|result| result.worst(&Metric::Ok));
         let mut metrics = Vec::from_iter(self.has_multiple_nodes().then_some(Metric::MsgsPerOp));
-        metrics.extend(ok.filter(|ok| *ok < 1.0).map(|_| Metric::Ok));
+        metrics.extend(success_rate.filter(|rate| *rate < 1.0).map(|_| Metric::Ok));
         self.comparisons(&metrics)
     }
 

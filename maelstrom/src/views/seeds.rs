@@ -57,8 +57,8 @@ impl Report<'_> {
             .runs
             .iter()
             .map(|result| result.verdict().unwrap_or(Verdict::Unknown));
-        let incomplete = self.result.is_interrupted.then_some(Verdict::Unknown);
-        verdicts.chain(incomplete).max().unwrap_or_default()
+        let interrupt_verdict = self.result.is_interrupted.then_some(Verdict::Unknown);
+        verdicts.chain(interrupt_verdict).max().unwrap_or_default()
     }
 
     fn failure_count(&self) -> usize {
@@ -131,7 +131,7 @@ impl Report<'_> {
                 .map(|(name, runs)| anomaly_lines(name, runs)),
         );
         paragraphs.push(self.replay_difference_lines());
-        let clock = if self.job.spec.config.is_simulated() {
+        let time_phrase = if self.job.spec.config.is_simulated() {
             format!(
                 "{:.0} s of virtual time",
                 self.result.virtual_time().as_secs_f64()
@@ -140,7 +140,7 @@ impl Report<'_> {
             "real time,".to_owned()
         };
         let mut footer = vec![format!(
-            "{} of {} failed{} ({clock} in {:.1} s)",
+            "{} of {} failed{} ({time_phrase} in {:.1} s)",
             self.failure_count(),
             counted(self.result.runs.len(), "seed"),
             if self.result.is_interrupted {

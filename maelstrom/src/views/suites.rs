@@ -98,7 +98,7 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
 fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
     let mut metrics: BTreeSet<&Metric> = group
         .iter()
-        .flat_map(|result| targeted_metrics(result))
+        .flat_map(|result| metrics_with_targets(result))
         .collect();
     metrics.extend(&Metric::MAIN[..main_count]);
     let needs_success_rate = |result: &&SuiteResult| {
@@ -113,7 +113,7 @@ fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
     metrics.into_iter().cloned().collect()
 }
 
-fn targeted_metrics(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
+fn metrics_with_targets(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
     let suite = &result.suite;
     let goals = suite
         .goals
@@ -126,9 +126,9 @@ fn targeted_metrics(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
 struct Columns {
     metrics: Vec<Metric>,
     /// Whether to show the `bench` column, which names the test harness that ran each suite.
-    has_bench: bool,
+    has_bench_column: bool,
     /// Whether to show the `flags` column, which lists the program's arguments.
-    has_flags: bool,
+    has_flags_column: bool,
 }
 
 impl Columns {
@@ -137,10 +137,10 @@ impl Columns {
     fn fit_to_line(group: &[&SuiteResult], all_results: &[SuiteResult]) -> Columns {
         let with_main_metrics = |count: usize| Columns {
             metrics: displayed_metrics(group, count),
-            has_bench: all_results
+            has_bench_column: all_results
                 .iter()
                 .any(|result| result.bench != all_results[0].bench),
-            has_flags: group.iter().any(|result| !result.suite.args.is_empty()),
+            has_flags_column: group.iter().any(|result| !result.suite.args.is_empty()),
         };
         (1..=Metric::MAIN.len())
             .rev()
@@ -151,17 +151,20 @@ impl Columns {
 
     fn header(&self) -> Vec<&str> {
         let mut header = vec!["suite"];
-        header.extend(self.has_bench.then_some("bench"));
+        header.extend(self.has_bench_column.then_some("bench"));
         header.push("verdict");
         header.extend(self.metrics.iter().map(Metric::name));
         header.push("");
-        header.extend(self.has_flags.then_some("flags"));
+        header.extend(self.has_flags_column.then_some("flags"));
         header
     }
 
     fn cells(&self, result: &SuiteResult) -> Vec<String> {
         let mut cells = vec![result.suite.name.clone()];
-        cells.extend(self.has_bench.then(|| result.bench.name().to_owned()));
+        cells.extend(
+            self.has_bench_column
+                .then(|| result.bench.name().to_owned()),
+        );
         cells.push(verdict_cell(result));
         cells.extend(
             self.metrics
@@ -248,13 +251,16 @@ fn add_notes(table: &mut Table, result: &SuiteResult) {
 }
 
 fn legend(results: &[SuiteResult]) -> String {
-    let counts = || {
+    let run_counts = || {
         results
             .iter()
             .map(|result| result.runs.len())
             .filter(|runs| *runs > 0)
     };
-    let mut sentences = match (counts().min().unwrap_or(1), counts().max().unwrap_or(1)) {
+    let mut sentences = match (
+        run_counts().min().unwrap_or(1),
+        run_counts().max().unwrap_or(1),
+    ) {
         (_, 1) => Vec::new(),
         (min_runs, max_runs) if min_runs == max_runs => {
             vec![format!("Worst of {}.", counted(max_runs, "run"))]
@@ -264,10 +270,10 @@ fn legend(results: &[SuiteResult]) -> String {
     if results.iter().any(|result| !result.suite.limits.is_empty()) {
         sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
     }
-    let has_goals = |goal_use: GoalPolicy| {
+    let has_goals = |policy: GoalPolicy| {
         results
             .iter()
-            .any(|result| result.suite.goal_policy == goal_use && !result.suite.goals.is_empty())
+            .any(|result| result.suite.goal_policy == policy && !result.suite.goals.is_empty())
     };
     if has_goals(GoalPolicy::ReportOnly) {
         sentences.push("Our goal, in parentheses, counts only in simulation.".to_owned());
@@ -326,13 +332,13 @@ mod tests {
     #[test]
     fn suite_row_shows_limits_goals_and_flags() {
         // `example_3d` creates a result for Fly.io's challenge 3d. Each number is the msgs/op of one run.
-        let mut with_shown_goal = SuiteResult::example_3d(&[1.37]);
-        with_shown_goal.suite.goal_policy = GoalPolicy::ReportOnly;
-        with_shown_goal.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];
+        let mut with_report_only_goal = SuiteResult::example_3d(&[1.37]);
+        with_report_only_goal.suite.goal_policy = GoalPolicy::ReportOnly;
+        with_report_only_goal.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];
         let results = [
             SuiteResult::example_3d(&[1.04, 53.2]),
             SuiteResult::example_3d(&[1.2]),
-            with_shown_goal,
+            with_report_only_goal,
         ];
         expect![[r#"
             suite         verdict  msgs/op               median ms  max ms              flags

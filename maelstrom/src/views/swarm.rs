@@ -100,7 +100,7 @@ impl SwarmReport<'_> {
         );
         print_in(color, &headline);
         if !is_brief {
-            let parts = [self.remarks(), self.coverage_text(), self.links()];
+            let parts = [self.details(), self.coverage_text(), self.next_steps()];
             print(parts.join("\n").trim_end());
         }
     }
@@ -155,7 +155,7 @@ impl SwarmReport<'_> {
         self.result.bench == Bench::Simulated
     }
 
-    fn remarks(&self) -> String {
+    fn details(&self) -> String {
         let mut remarks = Vec::new();
         if let Some(run) = self.failing_run() {
             remarks.extend(run.bug_reason().map(|reason| wrap_text(&reason, "")));
@@ -244,7 +244,7 @@ impl SwarmReport<'_> {
         format!("{}{}\n", table.to_text(), wrap_text(&notes, ""))
     }
 
-    fn links(&self) -> String {
+    fn next_steps(&self) -> String {
         let command = |flags: &str, seed, seeds| {
             let config = TestConfig {
                 swarm: false,
@@ -255,11 +255,11 @@ impl SwarmReport<'_> {
             let (eddy, name) = (own_program_name(), shell_quote(self.name));
             format!("{eddy} test {name} {flags} {}", config.to_shell())
         };
-        let mut links = Vec::new();
+        let mut steps = Vec::new();
         let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max();
         if let Some(run) = self.failing_run() {
-            links.extend(run.replay_command.clone().map(|replay| ("replay:", replay)));
-            links.extend(
+            steps.extend(run.replay_command.clone().map(|replay| ("replay:", replay)));
+            steps.extend(
                 run.report_path()
                     .map(|path| ("report:", path.display().to_string())),
             );
@@ -269,7 +269,7 @@ impl SwarmReport<'_> {
                 && run.has_anomaly()
             {
                 let shrink_command = command("--swarm --shrink", run.seed, None);
-                links.push((
+                steps.push((
                     "next:",
                     format!("{shrink_command}  # the smallest run that fails"),
                 ));
@@ -283,9 +283,9 @@ impl SwarmReport<'_> {
                 "--swarm --bench eddy"
             };
             let search_command = command(flags, None, Some(Seeds::Range(from..=to)));
-            links.push(("next:", format!("{search_command}  # a longer search")));
+            steps.push(("next:", format!("{search_command}  # a longer search")));
         }
-        let rows = links
+        let rows = steps
             .into_iter()
             .map(|(name, value)| vec![name.to_owned(), value]);
         align_columns(&Vec::from_iter(rows))

@@ -63,14 +63,14 @@ impl Report<'_> {
 
     /// Returns the names of the challenges whose latency limit the run exceeded only because nodes waited too long
     /// before they forwarded the slowest value.
-    fn challenges_missed_due_to_waiting(&self) -> Vec<&str> {
-        let is_missed = |suite: &&Suite| {
+    fn challenges_failed_due_to_waiting(&self) -> Vec<&str> {
+        let is_failed = |suite: &&Suite| {
             self.slowest_path()
                 .is_some_and(|path| waits_too_long(path, suite))
         };
         self.challenges
             .iter()
-            .filter(is_missed)
+            .filter(is_failed)
             .map(Suite::short_name)
             .collect()
     }
@@ -78,8 +78,8 @@ impl Report<'_> {
     fn advice(&self) -> Option<Advice> {
         // Advice refers the user to lesson sections on how to reduce messages or hops. Those sections would not help if
         // waiting at nodes is the only problem, so give no advice in that case.
-        let missed_count = self.challenges_missed_due_to_waiting().len();
-        if self.problem.is_some() || (missed_count > 0 && missed_count == self.challenges.len()) {
+        let failed_count = self.challenges_failed_due_to_waiting().len();
+        if self.problem.is_some() || (failed_count > 0 && failed_count == self.challenges.len()) {
             return None;
         }
         let strictest_limit = self
@@ -95,7 +95,7 @@ impl Report<'_> {
             return wrap_text(problem, "");
         }
         let invalid_note = self.is_invalid.then(|| wrap_text(INVALID_NOTE, ""));
-        let missed_challenges = self.challenges_missed_due_to_waiting().join(" and ");
+        let failed_challenges = self.challenges_failed_due_to_waiting().join(" and ");
         let waiting_note = match self.overload {
             Some(load) => Some(wrap_text(
                 &format!(
@@ -104,9 +104,9 @@ impl Report<'_> {
                 ),
                 "",
             )),
-            None if missed_challenges.is_empty() => None,
+            None if failed_challenges.is_empty() => None,
             None => Some(format!(
-                "To meet the latency limit of {missed_challenges}, send batches more often."
+                "To meet the latency limit of {failed_challenges}, send batches more often."
             )),
         };
         let advice = self.advice().map(|advice| {
@@ -164,12 +164,16 @@ fn message_type_table(traffic: &Traffic) -> Table {
         ]);
     };
     let (frequent_types, rare_types) = traffic.types.split_at(traffic.types.len().min(TYPES_MAX));
-    for kind in frequent_types {
-        add_row(&kind.name, kind.messages, kind.bytes);
+    for message_type in frequent_types {
+        add_row(
+            &message_type.name,
+            message_type.messages,
+            message_type.bytes,
+        );
     }
     if !rare_types.is_empty() {
-        let messages = rare_types.iter().map(|kind| kind.messages).sum();
-        let bytes = rare_types.iter().map(|kind| kind.bytes).sum();
+        let messages = rare_types.iter().map(|rare_type| rare_type.messages).sum();
+        let bytes = rare_types.iter().map(|rare_type| rare_type.bytes).sum();
         add_row(&counted(rare_types.len(), "other type"), messages, bytes);
     }
     add_row("total", traffic.messages, traffic.bytes);

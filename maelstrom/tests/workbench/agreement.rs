@@ -117,7 +117,7 @@ struct Case {
     /// The value of `--seeds`.
     seed_count: u64,
     /// The seeds that every command is expected to run.
-    seeds: &'static [u64],
+    expected_seeds: &'static [u64],
     assessment: &'static str,
     /// The expected exit codes of `eddy test CHALLENGE`, `eddy scorecard`, `eddy suite` and `eddy test -w WORKLOAD`.
     exit_codes: [i32; 4],
@@ -128,7 +128,7 @@ const CORRECT: Case = Case {
     flaw: "",
     shard: "",
     seed_count: 2,
-    seeds: &[1, 2],
+    expected_seeds: &[1, 2],
     assessment: "solved",
     exit_codes: [0; 4],
 };
@@ -138,7 +138,7 @@ const CASES: [Case; 5] = [
     Case {
         shard: "1/3",
         seed_count: 6,
-        seeds: &[2, 5],
+        expected_seeds: &[2, 5],
         ..CORRECT
     },
     // The commands differ on purpose. The noisy node causes only a warning. `test -w` uses Maelstrom's exit codes, and
@@ -153,7 +153,7 @@ const CASES: [Case; 5] = [
     Case {
         test: COUNTER,
         seed_count: 1,
-        seeds: &[2],
+        expected_seeds: &[2],
         assessment: "not solved",
         exit_codes: [1; 4],
         ..CORRECT
@@ -163,7 +163,7 @@ const CASES: [Case; 5] = [
         test: COUNTER,
         flaw: "crashes",
         seed_count: 1,
-        seeds: &[2],
+        expected_seeds: &[2],
         assessment: "not solved",
         exit_codes: [1, 1, 255, 255],
         ..CORRECT
@@ -171,7 +171,7 @@ const CASES: [Case; 5] = [
 ];
 
 #[test]
-fn commands_agree_on_seeds_assessment_and_exit_code() {
+fn commands_report_the_expected_seeds_assessment_and_exit_code() {
     if !can_simulate() {
         return;
     }
@@ -215,7 +215,7 @@ fn commands_agree_on_seeds_assessment_and_exit_code() {
         for result in challenge_results.into_iter().chain([&workload.json()]) {
             let runs = result["runs"].as_array().unwrap();
             let seeds: Json = runs.iter().map(|run| run["seed"].clone()).collect();
-            assert_eq!(seeds, json!(case.seeds), "{name}: {result}");
+            assert_eq!(seeds, json!(case.expected_seeds), "{name}: {result}");
         }
         // Each of the four commands appends one line to the `EDDY_RESULTS` file.
         assert_eq!(test_dir.read("shards.jsonl").lines().count(), 4, "{name}");
@@ -266,10 +266,13 @@ fn unwritable_store_does_not_hide_an_anomaly() {
     }
     let test_dir = TestDirectory::with_unwritable_store();
     let small_test = "--bin node --node-count 2 --rate 10 --time-limit 2 --seeds 1 --json";
-    let swarm = test_dir.eddy(&format!("test 4 --swarm {small_test}"));
-    let seeds = test_dir.eddy(&format!("test -w g-counter {small_test}"));
-    let failures = [&swarm.json()["failure"], &seeds.json()["anomalies"][0]];
-    for (command_output, failure) in [&swarm, &seeds].into_iter().zip(failures) {
+    let swarm_output = test_dir.eddy(&format!("test 4 --swarm {small_test}"));
+    let plain_output = test_dir.eddy(&format!("test -w g-counter {small_test}"));
+    let failures = [
+        &swarm_output.json()["failure"],
+        &plain_output.json()["anomalies"][0],
+    ];
+    for (command_output, failure) in [&swarm_output, &plain_output].into_iter().zip(failures) {
         assert_eq!(command_output.code, 1);
         assert!(
             command_output.stderr.contains("seed 1 has no report"),
@@ -285,7 +288,7 @@ fn unwritable_store_does_not_hide_an_anomaly() {
 
 /// A swarm (`--swarm`) is a search over many runs with randomized settings and faults.
 #[test]
-fn swarm_fails_if_requests_are_refused_without_faults() {
+fn swarm_rejects_a_node_that_refuses_requests_in_a_fault_free_run() {
     if !can_simulate() {
         return;
     }

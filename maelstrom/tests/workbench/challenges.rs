@@ -39,7 +39,7 @@ fn parse_json(text: &str) -> Json {
 /// With the argument `noisy`, the echo node prints a line to stdout that is not a message. The history is still valid,
 /// but Eddy issues a warning that counts as proof of a bug.
 #[test]
-fn bug_proving_warning_makes_every_command_report_not_solved() {
+fn every_command_reports_not_solved_if_a_warning_proves_a_bug() {
     if !can_simulate() {
         return;
     }
@@ -291,7 +291,7 @@ fn interrupted_scorecard_keeps_the_finished_rows() {
 }
 
 #[test]
-fn simulation_only_crash_is_inconclusive() {
+fn crash_that_occurs_only_in_simulation_is_inconclusive() {
     if !can_simulate() {
         return;
     }

@@ -169,7 +169,7 @@ fn simulated_nodes_have_different_start_times() {
 }
 
 #[test]
-fn unsupported_syscall_is_inconclusive_after_one_run() {
+fn scorecard_stops_as_inconclusive_after_an_unsupported_syscall() {
     if !can_simulate() {
         return;
     }
@@ -211,7 +211,7 @@ fn simulated_suite_is_reproducible_and_traffic_report_shows_lost_values() {
         return;
     }
     let dir = create_test_directory();
-    let measure = || {
+    let run_and_read_metrics = || {
         run_eddy(
             &dir,
             "suite 3c --bin maelstrom-broadcast --bench simulated --seeds 1 --json out.json",
@@ -220,9 +220,9 @@ fn simulated_suite_is_reproducible_and_traffic_report_shows_lost_values() {
         let rows = fs::read_to_string(dir.path().join("out.json")).unwrap();
         serde_json::from_str::<Json>(&rows).unwrap()[0]["runs"][0]["figures"].take()
     };
-    let first_metrics = measure();
+    let first_metrics = run_and_read_metrics();
     assert!(first_metrics["lost-count"].as_f64().unwrap() > 0.0);
-    assert_eq!(first_metrics, measure());
+    assert_eq!(first_metrics, run_and_read_metrics());
     let report = run_eddy(&dir, "traffic", 0);
     assert!(report.contains("never reached every node"), "{report}");
     assert!(

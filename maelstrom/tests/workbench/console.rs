@@ -17,14 +17,15 @@ pub(super) fn parse_json(text: &str) -> Json {
 #[test]
 fn verdict_is_printed_even_if_the_disk_is_full() {
     let eddy = Eddy::new();
-    let run = eddy.command("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100 -q");
+    let command =
+        eddy.command("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100 -q");
     // Simulate a full disk by limiting files to four 512-byte blocks. The shell ignores SIGXFSZ, and Eddy inherits that
     // setting. A write beyond the limit therefore returns an error instead of killing Eddy.
     let script = "trap '' XFSZ; ulimit -f 4; exec \"$0\" \"$@\"";
     let output = Command::new("/bin/sh")
         .args(["-c", script])
-        .arg(run.get_program())
-        .args(run.get_args())
+        .arg(command.get_program())
+        .args(command.get_args())
         .current_dir(eddy.path("."))
         .output()
         .expect("a shell runs");
@@ -60,7 +61,7 @@ fn stored_runs_can_be_analyzed_compared_and_listed() {
     assert!(read_junit("a.xml").contains("name=\"seed 7\""));
     assert!(read_junit("b.xml").contains("<failure message=\"Invalid: "));
 
-    assert_complete_results(&eddy);
+    assert_latest_results_json(&eddy);
     // Some workloads store their results for each key in a subdirectory of the run. Create such a subdirectory, to
     // check that Eddy does not mistake it for another run.
     let key_directory = first_run.join("independent/0");
@@ -102,7 +103,7 @@ fn stored_runs_can_be_analyzed_compared_and_listed() {
 }
 
 /// Checks the `results.json` of the latest run, in which the node added the unexpected field `surprise` to its replies.
-fn assert_complete_results(eddy: &Eddy) {
+fn assert_latest_results_json(eddy: &Eddy) {
     let results = eddy.results();
     assert_eq!(results["verdict"], "invalid");
     assert_eq!(results["seed"], 7);

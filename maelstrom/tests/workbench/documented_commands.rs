@@ -30,7 +30,7 @@ const USAGE_ERROR: i32 = 254;
 
 /// The subcommands that this test really runs. They terminate on their own, and do not need the results of an earlier
 /// run. Any other subcommand runs with `--help`, so that Eddy only parses its arguments.
-const EXECUTED_COMMANDS: [&str; 7] = [
+const EXECUTED_SUBCOMMANDS: [&str; 7] = [
     "anomalies",
     "new",
     "rank",
@@ -170,8 +170,10 @@ impl Sandbox {
             || program.is_some();
         let is_endless = has_word("--watch");
         let needs_maelstrom = has_word("maelstrom") || has_word("both");
-        let should_run =
-            EXECUTED_COMMANDS.contains(&words[0]) && is_complete && !is_endless && !needs_maelstrom;
+        let should_run = EXECUTED_SUBCOMMANDS.contains(&words[0])
+            && is_complete
+            && !is_endless
+            && !needs_maelstrom;
 
         // Start with an empty directory, because `eddy new` fails if the program that it would create already exists.
         let directory = self.0.path().join("work");
@@ -224,15 +226,15 @@ fn documented_commands_are_accepted() {
     let lessons = challenge_names()
         .into_iter()
         .map(|challenge| format!("challenges/{challenge}/README.md"));
-    let mut pages_by_command = BTreeMap::new();
+    let mut page_by_command = BTreeMap::new();
     for page in PAGES.map(str::to_owned).into_iter().chain(lessons) {
         let text = fs::read_to_string(repository_root().join(&page)).unwrap();
         for command in commands_in_page(&text) {
-            pages_by_command.insert(command, page.clone());
+            page_by_command.insert(command, page.clone());
         }
     }
-    assert!(pages_by_command.len() > 50, "{pages_by_command:#?}");
-    let failures: Vec<String> = pages_by_command
+    assert!(page_by_command.len() > 50, "{page_by_command:#?}");
+    let failures: Vec<String> = page_by_command
         .iter()
         .filter_map(|(command, page)| {
             let error = sandbox.check(command).err()?;
@@ -247,7 +249,7 @@ fn invalid_commands_are_detected() {
     let Some(sandbox) = Sandbox::new() else {
         return;
     };
-    for (command, error) in [
+    for (command, expected_text) in [
         ("eddy tset 3c", "tset"),
         ("eddy test 3z", "3z"),
         ("eddy test 3c --bin ./node --wach", "--wach"),
@@ -257,7 +259,7 @@ fn invalid_commands_are_detected() {
         ("make test-broadcast-3a ARGS='--strategy smple'", "smple"),
     ] {
         let message = sandbox.check(command).expect_err(command);
-        assert!(message.contains(error), "{command}: {message}");
+        assert!(message.contains(expected_text), "{command}: {message}");
     }
 }
 

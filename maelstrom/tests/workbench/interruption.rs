@@ -13,6 +13,8 @@ use crate::simulated::python_path;
 const ENDLESS_RUN: &str = "test -w broadcast --bin NODE --node-count 2 --time-limit 600 --rate 200 \
                        --junit report.xml";
 
+const INTERRUPTED_EXIT_CODE: i32 = 255;
+
 /// Starts a run, and waits until its stored history has at least 60 entries.
 fn start_run(eddy: &Eddy, arguments: &str) -> EddyProcess {
     let process = EddyProcess::start(eddy, arguments);
@@ -33,7 +35,7 @@ fn count_lines(path: &Path) -> usize {
 fn assert_verdict_in_all_outputs(eddy: &Eddy, run: &ProcessOutput, verdict: &str, cause: &str) {
     let uppercase_verdict = verdict.to_uppercase();
     run.expect(
-        255,
+        INTERRUPTED_EXIT_CODE,
         &[&format!("\n{uppercase_verdict}\n"), cause, "page:   store/"],
     );
     let results = eddy.results();
@@ -53,9 +55,9 @@ fn assert_verdict_in_all_outputs(eddy: &Eddy, run: &ProcessOutput, verdict: &str
     assert!(read("store/latest/index.html").contains(cause));
     assert!(read("report.xml").contains(cause));
     eddy.run("list").expect(0, &[&uppercase_verdict, cause]);
-    let code = if verdict == "invalid" { 1 } else { 2 };
+    let analyze_exit_code = if verdict == "invalid" { 1 } else { 2 };
     eddy.run("analyze store/latest")
-        .expect(code, &[&uppercase_verdict, cause]);
+        .expect(analyze_exit_code, &[&uppercase_verdict, cause]);
 }
 
 #[test]
@@ -96,7 +98,7 @@ fn repeated_signals_during_recovery_count_as_one_interrupt() {
     }
     process
         .wait()
-        .expect(255, &["UNKNOWN", "interrupted after "]);
+        .expect(INTERRUPTED_EXIT_CODE, &["UNKNOWN", "interrupted after "]);
 }
 
 /// A broadcast node that always answers reads with an empty set, and that interrupts Eddy during the *recovery check*.
@@ -132,7 +134,8 @@ fn interrupted_recovery_check_does_not_fail_a_swarm() {
     command.args([python, "--"]).args([&node, &pid_file]);
     let child = command.stdout(Stdio::piped()).spawn().unwrap();
     std::fs::write(pid_file, child.id().to_string()).unwrap();
-    ProcessOutput::from(child.wait_with_output().unwrap()).expect(255, &["INCONCLUSIVE"]);
+    ProcessOutput::from(child.wait_with_output().unwrap())
+        .expect(INTERRUPTED_EXIT_CODE, &["INCONCLUSIVE"]);
 }
 
 #[test]

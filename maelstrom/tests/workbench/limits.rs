@@ -114,7 +114,7 @@ fn endless_line_aborts_the_run() {
 }
 
 #[test]
-fn unread_message_flood_aborts_the_run_and_truncates_the_log() {
+fn flood_of_unread_messages_aborts_the_run_and_truncates_the_log() {
     let eddy = Eddy::new();
     let data = "x".repeat(1 << 20);
     let line = format!(r#"{{"src":"n0","dest":"n0","body":{{"type":"x","data":"{data}"}}}}"#);

@@ -53,7 +53,7 @@ fn cluster_can_be_controlled_over_http() {
     );
     assert_eq!(cluster.post("nodes/n1", &echo).0, 200);
 
-    for (path, body, expected, text) in [
+    for (path, body, expected_status, expected_text) in [
         ("commands", json!({ "do": "explode" }), 400, "explode"),
         (
             "commands",
@@ -66,9 +66,12 @@ fn cluster_can_be_controlled_over_http() {
         ("nowhere", json!({}), 404, "no such address"),
     ] {
         let (status, error_body) = cluster.post(path, &body);
-        assert_eq!(status, expected, "{path}: {error_body}");
+        assert_eq!(status, expected_status, "{path}: {error_body}");
         assert!(
-            error_body["error"].as_str().unwrap().contains(text),
+            error_body["error"]
+                .as_str()
+                .unwrap()
+                .contains(expected_text),
             "{error_body}"
         );
     }
@@ -126,7 +129,7 @@ fn cluster_can_be_controlled_over_http() {
 }
 
 #[test]
-fn idle_cluster_keeps_running_and_reports_unchecked_requests() {
+fn idle_cluster_keeps_running_and_warns_that_checkers_ignore_a_request() {
     let eddy = Eddy::new();
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 20");
     let near_zero_rate = json!({ "do": "traffic", "rate": 1e-9 });
@@ -160,7 +163,7 @@ fn page_works_with_eight_other_browser_tabs_open() {
         "parseFloat(document.querySelector('#time').textContent) > 0",
     );
     page.click("#split", "Partition");
-    cluster.wait_until("the cluster is cut", |state| {
+    cluster.wait_until("the cluster is partitioned", |state| {
         state["faults"][0]["name"] == "partition"
     });
     assert_eq!(page.take_errors(), [""; 0]);
@@ -201,7 +204,7 @@ fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
 
 /// `--from` and `--at` replay a stored run up to the given second, and then hand control to the user.
 #[test]
-fn resumed_cluster_replays_the_run_and_reports_differences() {
+fn stored_run_is_replayed_and_changed_replies_are_reported() {
     let eddy = Eddy::new();
     let run = "test -w echo --bin NODE --node-count 2 --rate 20 --time-limit 3 --seed 4";
     eddy.run(run).expect(0, &["looks good"]);
@@ -257,7 +260,8 @@ fn challenge_binary(name: &str) -> Option<PathBuf> {
 fn start_with_browser(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> {
     let program = challenge_binary(name)?;
     let browser = Browser::open()?;
-    // `Cluster::start` splits the options at spaces, and the program's path may contain spaces. Use a symlink instead.
+    // `Cluster::start` splits the options at spaces, and the program's path may contain spaces. The symlink provides a
+    // path without spaces.
     std::os::unix::fs::symlink(program, eddy.path(name)).expect("a link can be made");
     let options = format!("-w {name} --bin ./{name} {options}");
     Some((Cluster::start(eddy, &options), browser))
@@ -290,9 +294,9 @@ fn browser_shows_raft_votes_commits_and_failover() {
     );
     // Types `filter` into the filter box of the message list, and clicks the first row. The list updates with a short
     // delay, so the closure first waits until that row shows `label`.
-    let select_message = |page: &mut Browser, text: &str, label: &str| {
+    let select_message = |page: &mut Browser, filter: &str, label: &str| {
         page.evaluate(&format!(
-            "{{ const text = document.getElementById('text'); text.value = {text:?}; text.dispatchEvent(new Event('input')); }}"
+            "{{ const text = document.getElementById('text'); text.value = {filter:?}; text.dispatchEvent(new Event('input')); }}"
         ));
         page.wait_until(
             "the list shows the message",
@@ -414,7 +418,7 @@ fn browser_shows_overselling_during_a_partition() {
     let restock = json!({ "type": "restock", "restock": "r1", "product": "p0", "quantity": 1 });
     cluster.retry_until_reply("n0", &restock, "restock_ok");
     page.click("#split", "Partition");
-    cluster.wait_until("the cluster is cut", |state| {
+    cluster.wait_until("the cluster is partitioned", |state| {
         state["faults"][0]["name"] == "partition"
     });
     // Each side of the partition elects a leader, and each leader sees one item in stock.

@@ -51,11 +51,11 @@ impl TestDirectory {
 
     /// Creates a test directory in which the fake Maelstrom produces a run that has no `results.edn`. The sample log
     /// named `fixture` is copied into the run as `file_name`.
-    fn with_excerpt(excerpt: &str, name: &str) -> TestDirectory {
+    fn with_log(fixture: &str, file_name: &str) -> TestDirectory {
         let dir = TestDirectory::new();
         fs::remove_file(dir.path("recorded/results.edn")).unwrap();
         let logs = manifest_path("bench/src/running/store/upstream/logs");
-        fs::copy(logs.join(excerpt), dir.path("recorded").join(name)).unwrap();
+        fs::copy(logs.join(fixture), dir.path("recorded").join(file_name)).unwrap();
         dir
     }
 
@@ -102,7 +102,7 @@ fn assert_output((code, text): (i32, String), expected_code: i32, parts: &[&str]
 }
 
 #[test]
-fn maelstrom_run_gets_a_report_and_is_the_default_for_all_commands() {
+fn maelstrom_runs_can_be_inspected_like_eddy_runs() {
     let dir = TestDirectory::new();
     fs::write(dir.path("recorded/timeline.html"), "Maelstrom's").unwrap();
     let (first_run, second_run) = ("20260101T000001.000Z", "20260101T000002.000Z");
@@ -137,7 +137,7 @@ fn maelstrom_run_gets_a_report_and_is_the_default_for_all_commands() {
 
 #[test]
 fn node_crash_prints_the_error_and_writes_a_report() {
-    let dir = TestDirectory::with_excerpt("crash.txt", "jepsen.log");
+    let dir = TestDirectory::with_log("crash.txt", "jepsen.log");
     let cause = "Node n0 crashed with exit status 1. Its last error: Traceback (most recent call last): \
                  KeyError: 'mesage'";
     assert_output(

@@ -226,7 +226,7 @@ fn node_exit_aborts_the_run_and_shows_its_last_output() {
 }
 
 #[test]
-fn bad_line_is_reported_and_later_lines_are_read() {
+fn bad_output_line_is_reported_and_the_run_continues() {
     for (misbehavior, expected_text) in [("garbage", "this is no message"), ("stranger", "n99")] {
         let eddy = Eddy::new();
         let run = eddy.run(&format!(
@@ -347,17 +347,17 @@ fn missing_interpreter_is_reported() {
 
 #[test]
 fn sigint_terminates_eddy_and_all_nodes() {
-    assert_eq!(signal_running_eddy("-INT"), Some(255));
+    assert_eq!(exit_code_after_signal("-INT"), Some(255));
 }
 
 #[test]
 fn nodes_exit_when_eddy_is_killed() {
-    assert_eq!(signal_running_eddy("-KILL"), None);
+    assert_eq!(exit_code_after_signal("-KILL"), None);
 }
 
 /// Sends a signal to Eddy in the middle of a run, and waits for Eddy and all nodes to exit. Returns Eddy's exit code,
 /// or `None` if the signal killed Eddy before it could exit.
-fn signal_running_eddy(signal: &str) -> Option<i32> {
+fn exit_code_after_signal(signal: &str) -> Option<i32> {
     let eddy = Eddy::new();
     let mut process = EddyProcess::start(
         &eddy,
@@ -392,7 +392,7 @@ pub(super) fn is_running(pid: &str) -> bool {
 }
 
 #[test]
-fn closed_stderr_does_not_prevent_the_verdict() {
+fn verdict_is_printed_even_if_stderr_is_closed() {
     let eddy = Eddy::new();
     let echo = "-w echo --node-count 1 --time-limit 1 --log-stderr";
     for arguments in [
@@ -435,13 +435,14 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
 }
 
 #[test]
-fn output_mentions_the_schedule_and_commands_past_the_time_limit() {
+fn scheduled_command_after_the_time_limit_is_reported() {
     let eddy = Eddy::new();
     let schedule = r#"{"at":0.5,"do":"heal"}
 {"at":5,"do":"kill","node":"n0"}"#;
     std::fs::write(eddy.path("schedule.jsonl"), schedule).expect("a file is written");
-    let run = "test -w echo --bin NODE --node-count 1 --time-limit 1 --schedule schedule.jsonl";
-    eddy.run(run).expect(
+    let arguments =
+        "test -w echo --bin NODE --node-count 1 --time-limit 1 --schedule schedule.jsonl";
+    eddy.run(arguments).expect(
         0,
         &[
             ", 2 commands of schedule.jsonl",

@@ -47,12 +47,13 @@ while True:
 
 /// Runs `eddy test` on a small cluster of `GOSSIP_NODE`s, and asserts that it exits with `expected_exit_code`. Returns
 /// the output, with consecutive whitespace collapsed into one space.
-fn run_gossip_test(options: &str, arguments: &str, code: i32) -> String {
+fn run_gossip_test(eddy_options: &str, node_arguments: &str, expected_exit_code: i32) -> String {
     let dir = create_test_directory();
     fs::write(dir.path().join("gossip.py"), GOSSIP_NODE).unwrap();
     let small_cluster = "--node-count 3 --rate 10 --time-limit 3 --bin /usr/bin/env";
-    let command = format!("test {options} {small_cluster} -- python3 -S gossip.py {arguments}");
-    let console_output = run_eddy(&dir, &command, code);
+    let command =
+        format!("test {eddy_options} {small_cluster} -- python3 -S gossip.py {node_arguments}");
+    let console_output = run_eddy(&dir, &command, expected_exit_code);
     Vec::from_iter(console_output.split_whitespace()).join(" ")
 }
 
@@ -61,14 +62,14 @@ fn slow_gossip_fails_the_challenge_but_passes_the_swarm() {
     if !can_simulate() {
         return;
     }
-    let challenge = run_gossip_test("3b --seed 1", "20", 1);
+    let challenge_output = run_gossip_test("3b --seed 1", "20", 1);
     assert!(
-        challenge.contains("Slow, which makes the run invalid: "),
-        "{challenge}"
+        challenge_output.contains("Slow, which makes the run invalid: "),
+        "{challenge_output}"
     );
-    let swarm = run_gossip_test("3b --swarm --seed 1", "20", 0);
+    let swarm_output = run_gossip_test("3b --swarm --seed 1", "20", 0);
     for text in ["Recovery: 1 run slow.", "note: slow in 1 run. Seed 1: "] {
-        assert!(swarm.contains(text), "{swarm}");
+        assert!(swarm_output.contains(text), "{swarm_output}");
     }
 }
 

@@ -32,7 +32,7 @@ impl Program {
         }
     }
 
-    fn with_runs(&self, runs: Vec<ReferenceRun>) -> Reference {
+    fn to_reference(&self, runs: Vec<ReferenceRun>) -> Reference {
         Reference {
             challenges: self
                 .challenges
@@ -64,7 +64,7 @@ fn lesson_steps<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
     steps
 }
 
-fn solution_only(mut steps: Vec<Program>) -> Vec<Program> {
+fn final_step_only(mut steps: Vec<Program>) -> Vec<Program> {
     steps.split_off(steps.len() - 1)
 }
 
@@ -85,9 +85,9 @@ fn reference_programs() -> Vec<Program> {
     let mut kafka_steps = lesson_steps(&["5b", "5c"], kafka::Variant::node);
     kafka_steps.retain(|step| step.name != "read-write");
     let lists = [
-        solution_only(lesson_steps(&["2"], unique_ids::Strategy::node)),
-        solution_only(lesson_steps(&["3b"], broadcast::Variant::node)),
-        solution_only(lesson_steps(&["3c"], broadcast::Variant::node)),
+        final_step_only(lesson_steps(&["2"], unique_ids::Strategy::node)),
+        final_step_only(lesson_steps(&["3b"], broadcast::Variant::node)),
+        final_step_only(lesson_steps(&["3c"], broadcast::Variant::node)),
         lesson_steps(&["3d", "3e"], broadcast::Variant::node),
         vec![
             profile("frugal", Windows::frugal()),
@@ -95,7 +95,7 @@ fn reference_programs() -> Vec<Program> {
         ],
         lesson_steps(&["4"], g_counter::Variant::node),
         kafka_steps,
-        solution_only(lesson_steps(&["6b"], txn_rw_register::Variant::node)),
+        final_step_only(lesson_steps(&["6b"], txn_rw_register::Variant::node)),
         lesson_steps(&["6c"], txn_rw_register::Variant::node),
     ];
     lists.into_iter().flatten().collect()
@@ -121,10 +121,10 @@ fn first_seed_matches_the_reference_results() {
             && !expected.is_one_file_solution()
         {
             // Skip the simulation, and compare only the program's name, arguments and challenges.
-            assert_eq!(program.with_runs(expected.runs.clone()), expected);
+            assert_eq!(program.to_reference(expected.runs.clone()), expected);
             continue;
         }
-        let measured = program.with_runs(vec![(program.simulate)(seeds[0])]);
+        let measured = program.to_reference(vec![(program.simulate)(seeds[0])]);
         assert_eq!(measured, expected, "run `make reference`");
     }
 }
@@ -134,7 +134,8 @@ fn first_seed_matches_the_reference_results() {
 fn all_seeds_match_the_reference_results() {
     let to_json_line = |program: &Program| {
         let seeds = reference_seeds(program.challenges[0]).into_iter();
-        serde_json::to_string(&program.with_runs(seeds.map(&*program.simulate).collect())).unwrap()
+        serde_json::to_string(&program.to_reference(seeds.map(&*program.simulate).collect()))
+            .unwrap()
     };
     let lines: Vec<String> = reference_programs().iter().map(to_json_line).collect();
     expect_file!["../../reference.json"].assert_eq(&format!("[\n{}\n]\n", lines.join(",\n")));

@@ -22,7 +22,7 @@ use rig::{Reports, count_elements, decode_embedded_data, parse_svg, simulate_hos
 use serde_json::Value as Json;
 
 #[test]
-fn messages_page_lists_every_message_and_its_outcome() {
+fn messages_page_lists_every_message_and_its_fate() {
     let run = simulate_hostile_gossip(20.0);
     let totals = run.journal().all();
     let (sent, received) = (totals.sent as usize, totals.received as usize);
@@ -64,7 +64,7 @@ fn node_text_is_escaped() {
 }
 
 #[test]
-fn plots_shade_every_fault_and_label_each_kind_once() {
+fn every_fault_is_shaded_in_the_plots_and_each_kind_is_labeled_once() {
     let run = simulate_hostile_gossip(20.0);
     // Each fault has two history entries: its invocation and its completion.
     let count_faults = |f: &str| run.history().iter().filter(|op| op.f == f).count() / 2;
@@ -130,7 +130,7 @@ fn index_page_explains_the_failure_and_has_no_broken_links() {
 }
 
 #[test]
-fn unwritable_report_warns_without_changing_the_verdict() {
+fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
     let history = History::default();
     let mut results = check::check(
         &history,
@@ -196,7 +196,7 @@ fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
 }
 
 #[test]
-fn aborted_run_report_shows_the_reason() {
+fn report_of_an_aborted_run_shows_the_reason() {
     let run = simulate_hostile_gossip(20.0);
     let directory = tempfile::tempdir().unwrap();
     let failure = anyhow::anyhow!("node <n0> crashed");
@@ -233,8 +233,8 @@ fn per_key_histories_and_anomaly_files_are_written() {
     let reports = Reports::write(&register_history, None, &workload::LinKv);
     assert_eq!(reports.warnings, [""; 0]);
     let history = reports.read("independent/7/history.edn");
-    let functions = history::read_edn(&history).unwrap();
-    let functions: Vec<_> = functions.iter().map(|op| op.f.to_string()).collect();
+    let key_history = history::read_edn(&history).unwrap();
+    let functions: Vec<_> = key_history.iter().map(|op| op.f.to_string()).collect();
     assert_eq!(functions, ["read", "start-partition", "read"]);
     assert!(history.contains(":value 3"), "{history}");
     assert!(
@@ -318,8 +318,13 @@ fn every_golden_history_can_be_rendered() {
             parse_svg(&reports.read(name));
         }
         let timeline = reports.embedded_json("timeline.html");
-        let operations = timeline["ops"]["i"].as_array().unwrap().len();
-        assert_eq!(operations, history.pairs().count(), "{}", folder.display());
+        let operation_count = timeline["ops"]["i"].as_array().unwrap().len();
+        assert_eq!(
+            operation_count,
+            history.pairs().count(),
+            "{}",
+            folder.display()
+        );
         history_count += 1;
     }
     assert!(history_count > 10);

@@ -62,7 +62,7 @@ fn workflows_pass_lints() {
 /// The script that installs Maelstrom must verify its download on macOS, which has `shasum` but no `sha256sum`. This
 /// test provides a fake `shasum` that prints a wrong checksum, so the script must reject the download.
 #[test]
-fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
+fn install_script_falls_back_to_shasum() {
     let tools = ["bash", "curl", "bzip2", "mktemp", "cut", "rm", "dirname"];
     let tool_paths = tools.map(|name| find_program(&[name]));
     if tool_paths.iter().any(Option::is_none) {
@@ -74,8 +74,8 @@ fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
     for (name, tool) in tools.iter().zip(tool_paths) {
         symlink(tool.unwrap(), path("bin").join(name)).unwrap();
     }
-    let shasum = "#!/bin/sh\n[ \"$1 $2\" = '-a 256' ] && echo \"abc123  $3\"\n";
-    std::fs::write(path("bin/shasum"), shasum).unwrap();
+    let fake_shasum = "#!/bin/sh\n[ \"$1 $2\" = '-a 256' ] && echo \"abc123  $3\"\n";
+    std::fs::write(path("bin/shasum"), fake_shasum).unwrap();
     std::fs::set_permissions(path("bin/shasum"), Permissions::from_mode(0o755)).unwrap();
     std::fs::write(path("archive"), "").unwrap();
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("install-upstream");
@@ -101,7 +101,7 @@ fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
 fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     // This shell script stands in for Cargo. Its `build` command creates Cargo's output directories. Its `run` command
     // succeeds only if `target/book`, the directory for the book's website, is empty.
-    let cargo = r#"#!/bin/sh
+    let fake_cargo = r#"#!/bin/sh
         to=${CARGO_TARGET_DIR:-target}
         case $1 in
         build) mkdir -p $to/book/deps $to/wasm32-wasip1/book && touch $to/wasm32-wasip1/book/glomers-book.wasm ;;
@@ -114,7 +114,7 @@ fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     }
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/book");
     symlink(script, path("scripts/book")).unwrap();
-    std::fs::write(path("cargo"), cargo).unwrap();
+    std::fs::write(path("cargo"), fake_cargo).unwrap();
     std::fs::set_permissions(path("cargo"), Permissions::from_mode(0o755)).unwrap();
     let command = "CARGO=./cargo WASM_CARGO=./cargo CARGO_TARGET_DIR= BOOK_MODULE= scripts/book";
     assert_succeeds(directory.path(), Path::new("sh"), &["-c", command]);

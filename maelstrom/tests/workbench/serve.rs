@@ -14,7 +14,8 @@ use super::processes::{Eddy, wait_for};
 /// A running `eddy serve`. Dropping it kills the process.
 struct Server {
     child: Child,
-    host: String,
+    /// The host and port on which the server listens.
+    address: String,
 }
 
 impl Server {
@@ -33,14 +34,14 @@ impl Server {
         let output = child.stdout.take().expect("a pipe");
         let read_result = BufReader::new(output).read_line(&mut line);
         read_result.expect("eddy prints a line");
-        let (_, address) = line.split_once("http://").expect("an address");
-        let (host, _) = address.split_once('/').expect("an address");
-        let host = host.to_owned();
-        Server { child, host }
+        let (_, url_rest) = line.split_once("http://").expect("an address");
+        let (address, _) = url_rest.split_once('/').expect("an address");
+        let address = address.to_owned();
+        Server { child, address }
     }
 
     fn connect(&self) -> TcpStream {
-        TcpStream::connect(&self.host).expect("the server listens")
+        TcpStream::connect(&self.address).expect("the server listens")
     }
 }
 
@@ -77,43 +78,43 @@ fn server_recovers_from_file_descriptor_exhaustion() {
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn browser_can_filter_runs_and_list_messages() {
-    let Some(mut page) = Browser::open() else {
+    let Some(mut browser) = Browser::open() else {
         return;
     };
     let eddy = Eddy::new();
-    let run =
+    let arguments =
         "test -w echo --bin NODE --node-count 1 --rate 20 --time-limit 1 --seed 4 --label Ann";
     // Store one run, labeled "Ann". The command must exit with status 0 and print "looks good".
-    eddy.run(run).expect(0, &["looks good"]);
+    eddy.run(arguments).expect(0, &["looks good"]);
     let server = Server::start(&eddy, r#"exec "$0" serve --port 0"#);
     let ready_expression = "document.documentElement.dataset.ready === 'true'";
-    page.navigate(&format!("http://{}/", server.host));
-    page.wait_until("the list of runs has loaded", ready_expression);
+    browser.navigate(&format!("http://{}/", server.address));
+    browser.wait_until("the list of runs has loaded", ready_expression);
     for (text, count) in [("ann valid", 1), ("invalid", 0)] {
-        page.evaluate(&format!(
+        browser.evaluate(&format!(
             "{{ const filter = document.getElementById('filter'); filter.value = '{text}'; filter.dispatchEvent(new Event('input')); }}"
         ));
-        page.wait_until(
+        browser.wait_until(
             text,
             &format!("document.getElementById('count').textContent === '{count} runs'"),
         );
     }
-    let run_url = page.evaluate("document.querySelector('#runs a').href");
+    let run_url = browser.evaluate("document.querySelector('#runs a').href");
     let run_url = run_url.as_str().expect("an address");
-    page.navigate(&format!("{run_url}messages.html"));
-    page.wait_until("the message viewer has loaded", ready_expression);
-    page.wait_until(
+    browser.navigate(&format!("{run_url}messages.html"));
+    browser.wait_until("the message viewer has loaded", ready_expression);
+    browser.wait_until(
         "the list of messages is tall enough to read",
         "document.getElementById('list')?.clientHeight > 100",
     );
     // The `/students` page treats each run's label as a student's name. "Annvalid" is the text of two adjacent cells:
     // the name and the verdict.
-    page.navigate(&format!("http://{}/students", server.host));
-    page.wait_until(
+    browser.navigate(&format!("http://{}/students", server.address));
+    browser.wait_until(
         "the table has a row for Ann",
         "document.querySelector('tbody tr')?.textContent.includes('Annvalid') === true",
     );
-    assert_eq!(page.take_errors(), [""; 0]);
+    assert_eq!(browser.take_errors(), [""; 0]);
 }
 
 #[test]

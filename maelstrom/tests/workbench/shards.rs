@@ -54,10 +54,10 @@ fn small_job() {
 
 /// Starts `small_job` in a child process. If `shard` is given, such as `1/3`, the process runs only that shard.
 /// Otherwise it runs all seeds.
-fn spawn_job(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) -> Child {
+fn spawn_job(shard: Option<&str>, results_file: &Path, failing_seed: Option<&str>) -> Child {
     let mut job = Command::new(std::env::current_exe().expect("the test binary has a path"));
     job.args(["--exact", "shards::small_job"])
-        .env("EDDY_RESULTS", results)
+        .env("EDDY_RESULTS", results_file)
         .env("EDDY_SHARD", shard.unwrap_or_default())
         .env("EDDY_SHRINK", "0")
         .env_remove("EDDY_SEED")
@@ -77,12 +77,12 @@ fn run_three_shards(directory: &Path, failing_seed: Option<&str>) -> Vec<PathBuf
     let files: Vec<PathBuf> = (1..=3)
         .map(|n| directory.join(format!("{n}.jsonl")))
         .collect();
-    let jobs = shards.iter().zip(&files);
-    let jobs: Vec<Child> = jobs
+    let shards_with_files = shards.iter().zip(&files);
+    let processes: Vec<Child> = shards_with_files
         .map(|(shard, file)| spawn_job(Some(shard), file, failing_seed))
         .collect();
-    for mut job in jobs {
-        job.wait().expect("the job ends");
+    for mut process in processes {
+        process.wait().expect("the shard ends");
     }
     files
 }
@@ -107,12 +107,12 @@ fn totals_line(merged: &Output) -> String {
 #[test]
 fn merged_shards_match_a_single_process() {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
-    let unsharded = directory.path().join("whole.jsonl");
-    spawn_job(None, &unsharded, None)
+    let unsharded_file = directory.path().join("whole.jsonl");
+    spawn_job(None, &unsharded_file, None)
         .wait()
         .expect("the job ends");
     let (unsharded, merged) = (
-        merge_results(&[unsharded]),
+        merge_results(&[unsharded_file]),
         merge_results(&run_three_shards(directory.path(), None)),
     );
     assert!(

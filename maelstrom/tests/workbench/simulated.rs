@@ -254,18 +254,18 @@ fn requests_overlap_even_with_zero_latency() {
 }
 
 #[test]
-fn moving_a_live_fault_changes_the_verdict_and_is_replayable() {
+fn partition_time_in_a_live_cluster_decides_the_verdict_and_the_run_is_replayable() {
     let Some(eddy) = python_fixture() else { return };
     let options = "--simulate -w g-set --bin ./node --node-count 2 --time-limit 3 --seed 1 -- once";
     let cluster = Cluster::start(&eddy, options);
-    let verdict_with_cut_at = |at: f64| {
+    let verdict_with_partition_at = |at: f64| {
         let cut = json!({ "at": at, "do": "cut", "groups": [["n0"], ["n1"]] });
         let (_, response) =
             cluster.post("run", &json!({ "commands": cut.to_string(), "seconds": 3 }));
         response["verdict"].clone()
     };
-    assert_eq!(verdict_with_cut_at(2.9999), "valid");
-    assert_eq!(verdict_with_cut_at(0.000_123), "invalid");
+    assert_eq!(verdict_with_partition_at(2.9999), "valid");
+    assert_eq!(verdict_with_partition_at(0.000_123), "invalid");
     cluster.interrupt();
     let output = cluster.wait_for_exit();
     let original_files =

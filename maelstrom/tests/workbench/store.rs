@@ -75,7 +75,7 @@ fn stored_json_history_matches_the_export_except_for_the_edn_key() {
 }
 
 #[test]
-fn version_0_1_run_is_readable_and_is_exported_unchanged() {
+fn run_from_release_0_1_is_readable_and_is_exported_unchanged() {
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/with-states");
     let eddy = Eddy::new();
     let run = "store/broadcast/20261227T000000.000+0000";
@@ -167,7 +167,7 @@ fn watch_mode_replaces_only_its_own_previous_run() {
 }
 
 #[test]
-fn store_over_1_gb_is_reported_once_but_not_deleted() {
+fn large_store_is_reported_once_but_not_deleted() {
     let eddy = Eddy::new();
     write_node(&eddy, "");
     fs::create_dir_all(eddy.path("store/old/run")).unwrap();

@@ -104,7 +104,7 @@ fn suite_passes_options_to_maelstrom_and_reports_its_results() {
 }
 
 #[test]
-fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
+fn commands_report_a_bug_that_maelstrom_missed() {
     let dir = create_test_directory();
     // The fake Maelstrom reports a valid run. But the transaction in its history reads the value 0, which was never
     // written, so the history proves a bug.
@@ -114,7 +114,7 @@ fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
         .replace(r#":echo, :value {:echo "a"}"#, ":txn, :value [[:r 1 0]]");
     write_script(dir.path(), "maelstrom", &fake_maelstrom);
     let store = "store/upstream/store";
-    for (arguments, expected) in [
+    for (arguments, expected_code) in [
         ("test 6a --bin echo --bench maelstrom", 1),
         ("suite 6a --bin echo --bench maelstrom", 1),
         (&format!("list --store {store}"), 0),
@@ -122,7 +122,7 @@ fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
         (&format!("compare {store}/latest {store}/latest"), 0),
     ] {
         let (code, text) = run_eddy(dir.path(), arguments);
-        assert_eq!(code, Some(expected), "{arguments}: {text}");
+        assert_eq!(code, Some(expected_code), "{arguments}: {text}");
         assert!(
             text.contains("a warning proves a bug"),
             "{arguments}: {text}"
@@ -198,14 +198,14 @@ fn eddy_and_check_script_find_maelstrom_on_the_path() {
             .unwrap()
     };
     assert!(run_check_script(&path, "").status.success());
-    let missing_output = run_check_script(&path, "/nowhere/maelstrom");
-    let text = String::from_utf8_lossy(&missing_output.stderr);
-    assert!(!missing_output.status.success());
+    let output_without_maelstrom = run_check_script(&path, "/nowhere/maelstrom");
+    let text = String::from_utf8_lossy(&output_without_maelstrom.stderr);
+    assert!(!output_without_maelstrom.status.success());
     assert!(text.contains("no Maelstrom at /nowhere/maelstrom") && text.contains("make maelstrom"));
 }
 
 #[test]
-fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
+fn exit_code_reflects_missed_goals_and_problems_with_maelstrom() {
     let dir = create_test_directory();
     write_script(
         dir.path(),
@@ -270,11 +270,11 @@ fn missing_node_error_suggests_the_bin_dir_option() {
 }
 
 #[test]
-fn node_lookup_follows_a_symlink_to_eddy() {
+fn symlinked_eddy_looks_for_nodes_next_to_its_real_binary() {
     let dir = create_test_directory();
-    let archive = dir.path().join("archive");
-    fs::create_dir(&archive).unwrap();
-    fs::copy(env!("CARGO_BIN_EXE_eddy"), archive.join("eddy")).unwrap();
+    let real_directory = dir.path().join("archive");
+    fs::create_dir(&real_directory).unwrap();
+    fs::copy(env!("CARGO_BIN_EXE_eddy"), real_directory.join("eddy")).unwrap();
     std::os::unix::fs::symlink("archive/eddy", dir.path().join("linked")).unwrap();
     let output = Command::new(dir.path().join("linked"))
         .args(["suite", "broadcast-3a"])

@@ -47,7 +47,7 @@ fn directory_with_raft_node() -> TempDir {
 }
 
 #[test]
-fn swarm_stops_at_a_failure_and_replay_shows_the_adversary_moves() {
+fn swarm_stops_at_a_failure_and_the_replay_shows_what_the_adversary_did() {
     if !can_simulate() {
         return;
     }
@@ -74,7 +74,7 @@ fn swarm_stops_at_a_failure_and_replay_shows_the_adversary_moves() {
 }
 
 #[test]
-fn suggested_swarm_injects_only_the_required_faults() {
+fn swarm_is_suggested_and_injects_only_the_faults_of_its_challenge() {
     if !can_simulate() {
         return;
     }
@@ -83,10 +83,10 @@ fn suggested_swarm_injects_only_the_required_faults() {
     assert!(output.contains("eddy test 1 --swarm --bin"), "{output}");
 
     // `maelstrom-broadcast` never retries a message. It passes challenge 3b, but fails 3c, which adds partitions.
-    let run_swarm = |challenge: &str, code| -> Json {
+    let run_swarm = |challenge: &str, expected_exit_code| -> Json {
         let options = "--swarm --seeds 6 --node-count 3 --rate 20 --time-limit 4 --json";
         let command = format!("test {challenge} --bin maelstrom-broadcast {options}");
-        serde_json::from_str(&run_eddy(&dir, &command, code)).unwrap()
+        serde_json::from_str(&run_eddy(&dir, &command, expected_exit_code)).unwrap()
     };
     let passing_result = run_swarm("3b", 0);
     assert_eq!(passing_result["runs"], 6);
@@ -142,7 +142,7 @@ fn report_is_kept_for_a_real_time_failure() {
 }
 
 #[test]
-fn failure_during_a_stall_is_discarded() {
+fn failed_run_is_discarded_if_eddy_stalled() {
     let dir = create_test_directory();
     let result = run_real_time_swarm(&dir, "stalls");
     assert_eq!(result["assessment"], "inconclusive", "{result}");

@@ -77,11 +77,11 @@ impl Svg {
     /// Adds an arrow. The line has the CSS class `class`, and the tip has the class `{class}-tip`.
     pub fn arrow(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
         let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
-        let (ux, uy) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
+        let (direction_x, direction_y) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
         let point_behind_tip = |back_offset: f64, side_offset: f64| {
             let (x, y) = (
-                to.0 - ux * back_offset - uy * side_offset,
-                to.1 - uy * back_offset + ux * side_offset,
+                to.0 - direction_x * back_offset - direction_y * side_offset,
+                to.1 - direction_y * back_offset + direction_x * side_offset,
             );
             (px(x), px(y))
         };

@@ -49,7 +49,7 @@ pub(crate) fn is_message_echo(line: &str) -> bool {
         .find(|word| !["", "message", "msg"].contains(word));
     // In an echo, the text before the message either has no words or ends in a phrase such as "sent" or "received
     // message". That text also does not mention an error.
-    let has_message_prefix = last_word.is_none_or(|word| VERBS.contains(&word))
+    let has_echo_prefix = last_word.is_none_or(|word| VERBS.contains(&word))
         && !["error", "fail", "panic"]
             .iter()
             .any(|word| prefix.contains(word));
@@ -61,7 +61,7 @@ pub(crate) fn is_message_echo(line: &str) -> bool {
         .splitn(3, ' ')
         .nth(2)
         .is_some_and(|body| body.starts_with("{\""));
-    has_message_prefix && (has_envelope || is_go_struct)
+    has_echo_prefix && (has_envelope || is_go_struct)
 }
 
 /// Keeps the first `max_chars` characters of a line. If the line was longer, appends a space and an ellipsis. Unlike in
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn long_text_is_cut_at_a_character_boundary() {
+    fn byte_offset_is_rounded_down_to_a_character_boundary() {
         assert_eq!(floor_char_boundary("aä", 2), 1);
         assert_eq!(floor_char_boundary("aä", 9), 3);
     }

@@ -58,9 +58,9 @@ enum Replication {
     /// Like `Gossip`, but a node acknowledges the addition of value 3 without storing it.
     DropsValue,
     /// Like `Gossip`, but all nodes except n0 refuse reads.
-    OneReader,
+    OnlyFirstNodeServesReads,
     /// Like `Gossip`, but a node refuses four out of five reads.
-    FewReads,
+    RefusesMostReads,
     /// Like `Gossip`, but a node panics if it receives a write after more than 10 s of uptime.
     PanicsLater,
 }
@@ -73,15 +73,15 @@ enum SetRequest {
     Merge { elements: BTreeSet<i64> },
 }
 
-struct Set {
+struct SetNode {
     replication: Replication,
     elements: Rc<RefCell<BTreeSet<i64>>>,
     read_count: RefCell<u64>,
     started_at: Instant,
 }
 
-impl Set {
-    fn start(replication: Replication, cx: &Context) -> Set {
+impl SetNode {
+    fn start(replication: Replication, cx: &Context) -> SetNode {
         let elements: Rc<RefCell<BTreeSet<i64>>> = Rc::default();
         let interval = match replication {
             Replication::Gossip(interval) => Some(interval),
@@ -104,7 +104,7 @@ impl Set {
                 }
             });
         }
-        Set {
+        SetNode {
             replication,
             elements,
             read_count: RefCell::default(),
@@ -134,7 +134,7 @@ fn retry_until_acked(element: i64, cx: &Context) {
     }
 }
 
-impl Node for Set {
+impl Node for SetNode {
     type Request = SetRequest;
     type Reply = Value;
 
@@ -160,8 +160,8 @@ impl Node for Set {
             SetRequest::Read => {
                 let read_count = self.read_count.replace_with(|read_count| *read_count + 1);
                 match self.replication {
-                    Replication::OneReader if cx.id() != "n0" => refusal(),
-                    Replication::FewReads if !read_count.is_multiple_of(5) => refusal(),
+                    Replication::OnlyFirstNodeServesReads if cx.id() != "n0" => refusal(),
+                    Replication::RefusesMostReads if !read_count.is_multiple_of(5) => refusal(),
                     _ => json!({ "type": "read_ok", "value": *elements }),
                 }
             }
@@ -175,13 +175,13 @@ impl Node for Set {
     }
 }
 
-fn set_cluster(replication: Replication) -> Simulation {
+fn g_set_cluster(replication: Replication) -> Simulation {
     Simulation::new(1)
-        .nodes(3, move |cx: &Context| Set::start(replication, cx))
+        .nodes(3, move |cx: &Context| SetNode::start(replication, cx))
         .check_convergence()
 }
 
-fn add_load() -> Load {
+fn g_set_load() -> Load {
     Load::of(workload::GSet).rate(30.0).time_limit(secs(3))
 }
 
@@ -190,33 +190,33 @@ fn with_partition(simulation: Simulation) -> Simulation {
 }
 
 #[test]
-fn late_gossip_and_dropped_value_get_different_statuses() {
-    let fast_run = with_partition(set_cluster(Replication::Gossip(secs(1)))).run(add_load());
+fn late_values_are_distinguished_from_lost_values() {
+    let fast_run = with_partition(g_set_cluster(Replication::Gossip(secs(1)))).run(g_set_load());
     fast_run.assert_valid();
     assert_status(&fast_run, RecoveryStatus::Recovered, "");
 
-    let slow_run = with_partition(set_cluster(Replication::Gossip(secs(25)))).run(add_load());
+    let slow_run = with_partition(g_set_cluster(Replication::Gossip(secs(25)))).run(g_set_load());
     assert_eq!(slow_run.verdict(), Verdict::Invalid);
     assert_eq!(recovery_warning_kinds(&slow_run), [WarningKind::LateValues]);
     assert!((secs(21)..secs(28)).contains(&slow_run.recovery().time));
 
-    let lossy_run = with_partition(set_cluster(Replication::DropsValue)).run(add_load());
+    let lossy_run = with_partition(g_set_cluster(Replication::DropsValue)).run(g_set_load());
     assert_status(&lossy_run, RecoveryStatus::Lost, "lacked value 3");
 }
 
 #[test]
-fn write_triggered_replication_is_reported_as_stuck() {
-    let run = with_partition(set_cluster(Replication::OnWrite)).run(add_load());
+fn cluster_that_replicates_only_on_writes_is_reported_as_stuck() {
+    let run = with_partition(g_set_cluster(Replication::OnWrite)).run(g_set_load());
     assert!(run.net().dropped > 0);
     assert_status(&run, RecoveryStatus::Stuck, "had it, with no progress");
 }
 
 #[test]
 fn recovery_check_does_not_change_history_or_results() {
-    let make_node = |cx: &Context| Set::start(Replication::Gossip(secs(25)), cx);
+    let make_node = |cx: &Context| SetNode::start(Replication::Gossip(secs(25)), cx);
     let cluster = || with_partition(Simulation::new(1).nodes(3, make_node));
-    let unchecked_run = cluster().run(add_load());
-    let checked_run = cluster().outages([Outage::Restart]).run(add_load());
+    let unchecked_run = cluster().run(g_set_load());
+    let checked_run = cluster().outages([Outage::Restart]).run(g_set_load());
     assert!(checked_run.virtual_time() > unchecked_run.virtual_time());
     assert!(
         unchecked_run
@@ -231,19 +231,24 @@ fn recovery_check_does_not_change_history_or_results() {
 }
 
 #[test]
-fn replica_refusing_reads_is_reported_as_stuck() {
-    let one_reader_run = set_cluster(Replication::OneReader).run(add_load());
+fn replica_that_refuses_reads_is_reported_as_stuck() {
+    let first_node_only_run =
+        g_set_cluster(Replication::OnlyFirstNodeServesReads).run(g_set_load());
     // The check gives up after about 60 s. The text matches only the first digit of that number.
     let evidence = "n1 and n2 refused every read for 6";
-    assert_status(&one_reader_run, RecoveryStatus::Stuck, evidence);
+    assert_status(&first_node_only_run, RecoveryStatus::Stuck, evidence);
 
-    let few_reads_run = set_cluster(Replication::FewReads).run(add_load());
-    assert_status(&few_reads_run, RecoveryStatus::Stuck, "of 16 read requests");
+    let mostly_refused_run = g_set_cluster(Replication::RefusesMostReads).run(g_set_load());
+    assert_status(
+        &mostly_refused_run,
+        RecoveryStatus::Stuck,
+        "of 16 read requests",
+    );
 }
 
 #[test]
-fn post_run_crash_warns_without_changing_the_verdict() {
-    let run = set_cluster(Replication::PanicsLater).run(add_load());
+fn crash_after_the_run_causes_a_warning_but_keeps_the_verdict() {
+    let run = g_set_cluster(Replication::PanicsLater).run(g_set_load());
     run.assert_valid();
     assert_eq!(run.try_recovery(), None);
     let message = warning_text(&run, WarningKind::AbortedCheck).unwrap();
@@ -253,9 +258,9 @@ fn post_run_crash_warns_without_changing_the_verdict() {
 #[test]
 fn recovery_time_reflects_the_gossip_interval() {
     let outages = [Outage::Partition(secs(30)), Outage::Restart, Outage::Crash];
-    let run = set_cluster(Replication::Gossip(secs(4)))
+    let run = g_set_cluster(Replication::Gossip(secs(4)))
         .outages(outages)
-        .run(add_load());
+        .run(g_set_load());
     let recovery = run.recovery();
     recovery.assert_within(secs(5));
     assert!(recovery.time > secs(1), "{recovery:?}");
@@ -264,10 +269,10 @@ fn recovery_time_reflects_the_gossip_interval() {
 }
 
 #[test]
-fn empty_node_after_restart_is_reported_as_stuck() {
-    let run = set_cluster(Replication::RetryUntilAcked)
+fn node_that_stays_empty_after_restart_is_reported_as_stuck() {
+    let run = g_set_cluster(Replication::RetryUntilAcked)
         .outages([Outage::Restart])
-        .run(add_load());
+        .run(g_set_load());
     run.assert_valid();
     assert_status(&run, RecoveryStatus::Stuck, "was restarted");
 }
@@ -275,9 +280,9 @@ fn empty_node_after_restart_is_reported_as_stuck() {
 #[test]
 fn endless_retries_under_lag_cause_a_warning() {
     let has_retry_warning = |replication| {
-        let run = set_cluster(replication)
+        let run = g_set_cluster(replication)
             .outages([Outage::Lag])
-            .run(add_load());
+            .run(g_set_load());
         assert_status(&run, RecoveryStatus::Recovered, "");
         // During `Outage::Lag`, a round trip takes 1200 ms, which exceeds the 1 s timeout of `RetryUntilAcked`.
         warning_text(&run, WarningKind::EndlessRetry).is_some_and(|text| text.contains("1200 ms"))
@@ -289,7 +294,7 @@ fn endless_retries_under_lag_cause_a_warning() {
 #[test]
 fn only_growing_traffic_causes_a_traffic_warning() {
     let has_traffic_warning = |replication| {
-        let run = set_cluster(replication).run(add_load());
+        let run = g_set_cluster(replication).run(g_set_load());
         assert_status(&run, RecoveryStatus::Recovered, "");
         warning_text(&run, WarningKind::GrowingTraffic).is_some()
     };
@@ -297,7 +302,7 @@ fn only_growing_traffic_causes_a_traffic_warning() {
     assert!(!has_traffic_warning(Replication::Gossip(ms(20))));
 }
 
-/// Determines which requests a `Register` node serves. All nodes share one map of values, so the history is always
+/// Determines which requests a `KvNode` serves. All nodes share one map of values, so the history is always
 /// linearizable.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ServingPolicy {
@@ -308,7 +313,7 @@ enum ServingPolicy {
     /// Each key belongs to n1 or n2. A node serves only the requests for its own keys.
     Shards,
     /// All nodes refuse requests from 2 s after their start until the given time.
-    PausesUntil(Duration),
+    RefusesUntil(Duration),
     /// n2 refuses all requests after 8 s of uptime.
     LosesOneNode,
     /// Each node serves one request in twenty.
@@ -328,14 +333,14 @@ enum KvRequest {
     Ping,
 }
 
-struct Register {
+struct KvNode {
     policy: ServingPolicy,
     values: Rc<RefCell<BTreeMap<u64, u64>>>,
     started_at: Instant,
     request_count: RefCell<u64>,
 }
 
-impl Register {
+impl KvNode {
     async fn should_serve(&self, key: u64, cx: &Context) -> bool {
         let (name, uptime) = (cx.id(), self.started_at.elapsed());
         let count = self.request_count.replace_with(|count| *count + 1);
@@ -351,7 +356,7 @@ impl Register {
             }
             ServingPolicy::SlowLeader => false,
             ServingPolicy::Shards => name == format!("n{}", 1 + key % 2),
-            ServingPolicy::PausesUntil(end) => !(secs(2)..end).contains(&uptime),
+            ServingPolicy::RefusesUntil(end) => !(secs(2)..end).contains(&uptime),
             ServingPolicy::LosesOneNode => name != "n2" || uptime < secs(8),
             ServingPolicy::OneInTwenty => count.is_multiple_of(20),
             ServingPolicy::PingsPeers(timeout) => {
@@ -362,7 +367,7 @@ impl Register {
     }
 }
 
-impl Node for Register {
+impl Node for KvNode {
     type Request = KvRequest;
     type Reply = Value;
 
@@ -392,9 +397,9 @@ impl Node for Register {
     }
 }
 
-fn register_cluster(seed: u64, policy: ServingPolicy) -> Simulation {
+fn kv_cluster(seed: u64, policy: ServingPolicy) -> Simulation {
     let values = Rc::default();
-    let make_node = move |_: &Context| Register {
+    let make_node = move |_: &Context| KvNode {
         policy,
         values: Rc::clone(&values),
         started_at: Instant::now(),
@@ -412,13 +417,13 @@ fn kv_load(seconds: u64) -> Load {
 }
 
 #[test]
-fn cluster_with_designated_servers_is_reported_as_recovered() {
+fn cluster_counts_as_recovered_if_each_key_is_served_by_one_node() {
     for policy in [
         ServingPolicy::Leader,
         ServingPolicy::SlowLeader,
         ServingPolicy::Shards,
     ] {
-        let run = register_cluster(1, policy).run(kv_load(20));
+        let run = kv_cluster(1, policy).run(kv_load(20));
         assert!(run.ok_fraction() < 0.6, "{}", run.ok_fraction());
         assert_status(&run, RecoveryStatus::Recovered, "");
     }
@@ -426,14 +431,14 @@ fn cluster_with_designated_servers_is_reported_as_recovered() {
 
 #[test]
 fn sharded_cluster_recovers_despite_low_success_rate() {
-    let run = register_cluster(1, ServingPolicy::Shards).run(kv_load(30).concurrency(24));
+    let run = kv_cluster(1, ServingPolicy::Shards).run(kv_load(30).concurrency(24));
     assert!(run.ok_fraction() < 0.15, "{}", run.ok_fraction());
     assert_status(&run, RecoveryStatus::Recovered, "");
 }
 
 #[test]
-fn recovery_status_depends_on_the_length_of_the_pause() {
-    let run = |end| register_cluster(1, ServingPolicy::PausesUntil(secs(end))).run(kv_load(5));
+fn recovery_status_depends_on_how_long_nodes_refuse_requests() {
+    let run = |end| kv_cluster(1, ServingPolicy::RefusesUntil(secs(end))).run(kv_load(5));
     assert_status(&run(8), RecoveryStatus::Recovered, "");
     assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
     // The check gives up after about 60 s. The text matches only the first digit of that number.
@@ -443,15 +448,15 @@ fn recovery_status_depends_on_the_length_of_the_pause() {
 
 #[test]
 fn single_failed_node_is_reported_as_stuck() {
-    let run = register_cluster(1, ServingPolicy::LosesOneNode).run(kv_load(10));
+    let run = kv_cluster(1, ServingPolicy::LosesOneNode).run(kv_load(10));
     run.assert_valid();
     assert_status(&run, RecoveryStatus::Stuck, "n2 refused every write");
 }
 
 #[test]
-fn mostly_refusing_cluster_is_reported_as_stuck() {
+fn cluster_that_refuses_most_requests_is_reported_as_stuck() {
     for (seconds, evidence) in [(20, "of a run without faults"), (5, "one at a time")] {
-        let run = register_cluster(1, ServingPolicy::OneInTwenty).run(kv_load(seconds));
+        let run = kv_cluster(1, ServingPolicy::OneInTwenty).run(kv_load(seconds));
         assert!(recovery_warning_kinds(&run).contains(&WarningKind::RefusedRequests));
         assert_status(&run, RecoveryStatus::Stuck, evidence);
     }
@@ -460,16 +465,16 @@ fn mostly_refusing_cluster_is_reported_as_stuck() {
 #[test]
 fn cluster_with_timeout_below_latency_is_reported_as_slow() {
     let cluster =
-        register_cluster(1, ServingPolicy::PingsPeers(ms(50))).latency(Latency::constant(ms(80)));
+        kv_cluster(1, ServingPolicy::PingsPeers(ms(50))).latency(Latency::constant(ms(80)));
     let run = cluster.run(kv_load(5));
     assert_status(&run, RecoveryStatus::Slow, "lowered the latency");
 }
 
 #[test]
 fn missing_failover_causes_only_a_warning() {
-    let mut seen_cases = BTreeSet::new();
+    let mut leader_crash_cases = BTreeSet::new();
     for seed in 1..=6 {
-        let cluster = register_cluster(seed, ServingPolicy::NeedsLeader);
+        let cluster = kv_cluster(seed, ServingPolicy::NeedsLeader);
         let run = cluster.outages([Outage::Crash]).run(kv_load(2));
         assert_status(&run, RecoveryStatus::Recovered, "");
         let failover = &run.recovery().failovers[0];
@@ -480,7 +485,8 @@ fn missing_failover_causes_only_a_warning() {
             warning_text(&run, WarningKind::UnavailableMajority).is_some(),
             leader_crashed
         );
-        seen_cases.insert(leader_crashed);
+        leader_crash_cases.insert(leader_crashed);
     }
-    assert_eq!(seen_cases.len(), 2);
+    // The seeds must cover both a crash of the leader and a crash of another node.
+    assert_eq!(leader_crash_cases.len(), 2);
 }

@@ -186,12 +186,12 @@ enum Channel {
     SharedMemory,
 }
 
-struct Set {
+struct SetNode {
     channel: Channel,
     elements: Rc<RefCell<BTreeSet<usize>>>,
 }
 
-impl Set {
+impl SetNode {
     fn bitmap(&self) -> String {
         let elements = self.elements.borrow();
         let end = elements.last().map_or(0, |last| last + 1);
@@ -206,7 +206,7 @@ impl Set {
     }
 }
 
-impl Node for Set {
+impl Node for SetNode {
     type Request = Value;
     type Reply = Value;
 
@@ -241,11 +241,11 @@ impl Node for Set {
 }
 
 #[test]
-fn only_shared_memory_is_reported_as_a_side_channel() {
+fn set_nodes_trigger_the_warning_only_if_they_share_memory() {
     for channel in [Channel::Bitmap, Channel::Service, Channel::SharedMemory] {
         let shared_elements = Rc::default();
         let run = Simulation::new(Seed(1))
-            .nodes(3, move |_: &Context| Set {
+            .nodes(3, move |_: &Context| SetNode {
                 channel,
                 elements: match channel {
                     Channel::SharedMemory => Rc::clone(&shared_elements),

@@ -103,10 +103,16 @@ fn same_seed_gives_same_messages() {
     first_run.assert_same(&run_with_all_faults(7));
     let events = first_run.journal().events();
     assert!(events.len() > 1000, "only {} events", events.len());
-    let counts = first_run.net();
+    let fault_counts = first_run.net();
     // `dropped` counts the messages that a partition blocked, and `lost` counts those that were lost at random.
-    assert!(counts.dropped > 0 && counts.lost > 0, "{counts:?}");
-    assert!(counts.duplicated > 0 && counts.delayed > 0, "{counts:?}");
+    assert!(
+        fault_counts.dropped > 0 && fault_counts.lost > 0,
+        "{fault_counts:?}"
+    );
+    assert!(
+        fault_counts.duplicated > 0 && fault_counts.delayed > 0,
+        "{fault_counts:?}"
+    );
     assert!(first_run.kills() > 0 && first_run.pauses() > 0);
 }
 
@@ -126,11 +132,13 @@ fn watching_states_records_them_without_changing_the_run() {
     let messages = MessageTable::read(&messages[..]).unwrap();
     // The state `{"last":7}` matches if its node received a body containing `"message":7` at the same time.
     let matches_message_time = |NodeState { at_us, node, state }: &&NodeState| {
-        let value = state.replace("last", "message");
+        let expected_body = state.replace("last", "message");
         messages.rows.iter().any(|row| {
             row.received_us == Some(*at_us)
                 && messages.endpoints[row.dest] == *node
-                && messages.body(row).contains(value.trim_matches(['{', '}']))
+                && messages
+                    .body(row)
+                    .contains(expected_body.trim_matches(['{', '}']))
         })
     };
     // Require only 80% to match, because a paused node reports its state only after it resumes.
@@ -205,11 +213,11 @@ fn zero_latency_message_loop_fails_the_run() {
 }
 
 /// A node that replies with the number of times its timer has ticked.
-struct Clock {
+struct TickCounter {
     ticks: Cell<u64>,
 }
 
-impl Node for Clock {
+impl Node for TickCounter {
     type Request = Value;
     type Reply = Value;
 
@@ -241,7 +249,7 @@ fn max_ticks(run: &Run) -> i64 {
 #[test]
 fn pause_stops_timers_and_kill_resets_state() {
     let simulate = |schedule| {
-        let simulation = Simulation::new(3).nodes(1, |_: &Context| Clock {
+        let simulation = Simulation::new(3).nodes(1, |_: &Context| TickCounter {
             ticks: Cell::new(0),
         });
         let simulation = match schedule {
@@ -271,15 +279,15 @@ fn pause_stops_timers_and_kill_resets_state() {
 /// A fault script (an async function that controls the network) starts a partition with `cut`. That method returns a
 /// guard, and dropping the guard heals the partition.
 #[test]
-fn scripted_cut_lasts_as_long_as_its_guard() {
+fn scripted_partition_heals_when_its_guard_is_dropped() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(2, |_: &Context| Flood::default())
             .script(|network| async move {
                 tokio::time::sleep(secs(2)).await;
-                let cut = network.cut(&[0], &[1]);
+                let guard = network.cut(&[0], &[1]);
                 tokio::time::sleep(secs(2)).await;
-                drop(cut);
+                drop(guard);
             })
             .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(6)));
         let dropped_count = run.net().dropped;
@@ -294,7 +302,7 @@ fn scripted_cut_lasts_as_long_as_its_guard() {
 
 /// If two faults of the same kind overlap, ending one must leave the other active.
 #[test]
-fn overlapping_faults_of_one_kind_compose() {
+fn ending_one_of_two_overlapping_faults_leaves_the_other_active() {
     let run = Simulation::new(1)
         .nodes(2, |_: &Context| Flood::default())
         .nemesis(Loss::of(1.0).between(secs(1), secs(9)))

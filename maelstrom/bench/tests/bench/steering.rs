@@ -152,7 +152,7 @@ fn killed_node_runs_no_destructor() {
 }
 
 #[test]
-fn commands_after_run_end_cause_a_warning() {
+fn commands_that_are_due_after_the_run_cause_a_warning() {
     let heal_command = |at_secs: u64| format!("{{\"at\":{at_secs},\"do\":\"heal\"}}\n");
     let stop_command = "{\"at\":99,\"do\":\"stop\"}";
     let warnings = |schedule: String| {
@@ -274,11 +274,11 @@ fn command_does_not_affect_earlier_operations() {
     let schedule = r#"{"at":0,"do":"traffic","rate":20}
                       {"at":9,"do":"stop"}"#;
     let schedule_with_kill = format!("{schedule}\n{}", r#"{"at":5,"do":"kill","node":"n1"}"#);
-    let [baseline, after_kill] =
+    let [baseline, with_kill] =
         [run_schedule(schedule), run_schedule(&schedule_with_kill)].map(|run| completions(&run));
     let common_prefix_len = baseline
         .iter()
-        .zip(&after_kill)
+        .zip(&with_kill)
         .take_while(|(a, b)| a == b)
         .count();
     assert!(

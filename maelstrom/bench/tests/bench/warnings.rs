@@ -67,8 +67,8 @@ impl Replica {
 
     fn write(&self, writes: BTreeMap<String, i64>, cx: &Context) {
         let mut values = self.values.borrow_mut();
-        let time = values.values().map(|((time, _), _)| time + 1).max();
-        let version = (time.unwrap_or(0), cx.id().to_string());
+        let next_time = values.values().map(|((time, _), _)| time + 1).max();
+        let version = (next_time.unwrap_or(0), cx.id().to_string());
         let writes: BTreeMap<String, VersionedValue> = writes
             .into_iter()
             .map(|(key, value)| (key, (version.clone(), value)))
@@ -236,7 +236,7 @@ fn unreplicated_committed_offset_causes_a_warning() {
 }
 
 #[test]
-fn caught_panic_aborts_the_run() {
+fn panic_in_handler_or_task_aborts_the_run() {
     for flaw in [Flaw::PanicsInHandler, Flaw::PanicsInTask] {
         let run = run_transactions(cluster(flaw));
         let failure = run.failure().expect("the run aborts").to_string();

@@ -54,8 +54,8 @@ where
 fn assert_ok_except(run: &Run, exceptions: &[&str]) {
     for operation in run.history().clients() {
         let is_exempt = exceptions.contains(&operation.f.as_ref());
-        let ended_ok = matches!(operation.kind, Kind::Invoke | Kind::Ok);
-        assert!(ended_ok || is_exempt, "{operation:?}");
+        let is_invoke_or_ok = matches!(operation.kind, Kind::Invoke | Kind::Ok);
+        assert!(is_invoke_or_ok || is_exempt, "{operation:?}");
     }
     assert_ne!(run.verdict(), Verdict::Invalid);
 }
@@ -144,7 +144,7 @@ fn serial_transactions_are_accepted() {
 }
 
 #[test]
-fn kafka_accepts_correct_logs_and_polls_every_message() {
+fn kafka_polls_every_message_and_accepts_correct_logs() {
     let make_handler = || {
         let mut logs = BTreeMap::<String, Vec<Value>>::new();
         let mut committed_offsets = BTreeMap::<String, Value>::new();
@@ -207,7 +207,7 @@ impl Node for Proxy {
 }
 
 #[test]
-fn lin_kv_accepts_proxies_to_the_service() {
+fn lin_kv_accepts_nodes_that_forward_to_the_service() {
     for_seeds(5, |seed| {
         let run = Simulation::new(seed)
             .nodes(3, |_: &Context| Proxy)

@@ -78,7 +78,7 @@ fn assert_same_errors(actual: &Value, expected: &Value, context: &str) {
 }
 
 #[test]
-fn non_valid_verdicts_have_explanations() {
+fn every_verdict_other_than_valid_has_an_explanation() {
     for run in kafka_recordings() {
         let analysis = analyze(&run);
         let explanation = analysis.explanation();

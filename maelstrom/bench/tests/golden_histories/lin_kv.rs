@@ -7,9 +7,9 @@ use crate::recordings_of;
 
 /// Returns three parts of a checker's results: the verdict (`:valid?`) for each key, the overall verdict, and the keys
 /// that failed.
-fn verdicts(workload: &Value) -> (Vec<(Value, Value)>, Value, Vec<Value>) {
+fn verdicts(checker_results: &Value) -> (Vec<(Value, Value)>, Value, Vec<Value>) {
     let verdict_of = |map: &Value| map.get("valid?").expect("a :valid?").clone();
-    let results = workload
+    let results = checker_results
         .get("results")
         .and_then(Value::as_map)
         .expect("a map of :results");
@@ -21,11 +21,11 @@ fn verdicts(workload: &Value) -> (Vec<(Value, Value)>, Value, Vec<Value>) {
             (key.clone(), verdict_of(result))
         })
         .collect();
-    let failures = workload
+    let failures = checker_results
         .get("failures")
         .and_then(Value::as_seq)
         .expect(":failures");
-    (key_verdicts, verdict_of(workload), failures.to_vec())
+    (key_verdicts, verdict_of(checker_results), failures.to_vec())
 }
 
 #[test]
@@ -52,20 +52,21 @@ fn first_non_linearizable_operation_matches_maelstrom() {
     for run in recordings_of("lin-kv") {
         let eddy_results = linearizable::check(&run.history).to_edn();
         // Lists each key with its first non-linearizable operation and the last `ok` operation before that one.
-        let first_failures = |workload: &Value| -> Vec<(Value, Option<Value>, Option<Value>)> {
-            let results = workload
-                .get("results")
-                .and_then(Value::as_map)
-                .expect(":results");
-            results
-                .iter()
-                .map(|(key, result)| {
-                    let linearizable = result.get("linearizable").expect("a :linearizable");
-                    let field = |name| linearizable.get(name).cloned();
-                    (key.clone(), field("op"), field("previous-ok"))
-                })
-                .collect()
-        };
+        let first_failures =
+            |checker_results: &Value| -> Vec<(Value, Option<Value>, Option<Value>)> {
+                let results = checker_results
+                    .get("results")
+                    .and_then(Value::as_map)
+                    .expect(":results");
+                results
+                    .iter()
+                    .map(|(key, result)| {
+                        let linearizable = result.get("linearizable").expect("a :linearizable");
+                        let field = |name| linearizable.get(name).cloned();
+                        (key.clone(), field("op"), field("previous-ok"))
+                    })
+                    .collect()
+            };
         let maelstrom_results = run.workload_results();
         assert_eq!(
             first_failures(&eddy_results),

@@ -42,8 +42,8 @@ impl Recording {
             serde_json::Value::String(text) => Some(text.parse::<Availability>().unwrap()),
             number => Some(number.to_string().parse().unwrap()),
         };
-        let workload = Workloads::default();
-        let workload = workload
+        let workloads = Workloads::default();
+        let workload = workloads
             .find(options["workload"].as_str().unwrap())
             .unwrap();
         let mut settings = Settings {

@@ -215,7 +215,7 @@ fn broadcast_results_match_maelstrom() {
 }
 
 #[test]
-fn broadcast_verdicts_with_final_flags_match_maelstrom() {
+fn broadcast_verdicts_match_maelstrom_even_if_final_flags_are_kept() {
     for run in recordings_of("broadcast") {
         let actual = check(&run).to_edn();
         assert_eq!(

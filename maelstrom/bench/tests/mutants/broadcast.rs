@@ -27,13 +27,13 @@ enum Flaw {
     /// Nodes do not send values to each other.
     NeverReplicates,
     /// Nodes acknowledge every value from a client, but drop one value in ten.
-    DropsOneInTen,
+    DropsSomeClientValues,
     /// The hub does not forward values.
     HubDoesNotForward,
     /// Nodes acknowledge every value from a peer, but drop one value in ten.
-    AcknowledgesWithoutStoring,
+    DropsSomePeerValues,
     /// A read returns only the latest 100 values.
-    ForgetsOldValues,
+    HidesOldValues,
     /// The hub forwards values only to the first of its leaves.
     HubForwardsToOneLeaf,
 }
@@ -64,7 +64,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "acknowledge one value in ten without storing it",
             profile: FaultProfile::NoFaults,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::DropsOneInTen, profile, seed),
+            run: |profile, seed| run(Flaw::DropsSomeClientValues, profile, seed),
         },
         Mutant {
             flaw: "do not forward values as the hub",
@@ -76,13 +76,13 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "acknowledge values of peers without storing them",
             profile: FaultProfile::NoFaults,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::AcknowledgesWithoutStoring, profile, seed),
+            run: |profile, seed| run(Flaw::DropsSomePeerValues, profile, seed),
         },
         Mutant {
             flaw: "show only the latest hundred values",
             profile: FaultProfile::NoFaults,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::ForgetsOldValues, profile, seed),
+            run: |profile, seed| run(Flaw::HidesOldValues, profile, seed),
         },
         Mutant {
             flaw: "forward values only to the first leaf as the hub",
@@ -161,7 +161,7 @@ impl StarNode {
     fn visible_values(&self) -> Vec<i64> {
         let values = self.values.borrow();
         let skip_count = match self.flaw {
-            Flaw::ForgetsOldValues => values.len().saturating_sub(100),
+            Flaw::HidesOldValues => values.len().saturating_sub(100),
             _ => 0,
         };
         values.iter().skip(skip_count).copied().collect()
@@ -176,7 +176,7 @@ impl Node for StarNode {
         Ok(match request {
             Request::Topology => Some(json!({ "type": "topology_ok" })),
             Request::Broadcast { message } => {
-                if self.flaw != Flaw::DropsOneInTen || message % 10 != 7 {
+                if self.flaw != Flaw::DropsSomeClientValues || message % 10 != 7 {
                     self.store_and_forward(&BTreeSet::from([message]), cx);
                 }
                 Some(json!({ "type": "broadcast_ok" }))
@@ -185,7 +185,7 @@ impl Node for StarNode {
             Request::Values { values } => {
                 cx.send(cx.sender(), &json!({ "type": "seen", "values": values }));
                 let kept_values = match self.flaw {
-                    Flaw::AcknowledgesWithoutStoring => {
+                    Flaw::DropsSomePeerValues => {
                         values.iter().copied().filter(|v| v % 10 != 7).collect()
                     }
                     _ => values,
@@ -230,11 +230,11 @@ fn run_flood(profile: FaultProfile, seed: Seed) -> Run {
     )
 }
 
-fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, simulation: Simulation) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(30.0)
         .time_limit(secs(10));
-    profile.apply_to(nodes).run(load)
+    profile.apply_to(simulation).run(load)
 }
 
 #[test]

@@ -101,12 +101,12 @@ impl Node for Echo {
 }
 
 fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
-    let nodes = Simulation::new(seed).nodes(3, move |_: &Context| Echo {
+    let simulation = Simulation::new(seed).nodes(3, move |_: &Context| Echo {
         flaw,
         last_text: RefCell::default(),
     });
     let load = Load::of(workload::Echo).rate(100.0).time_limit(secs(10));
-    profile.apply_to(nodes).run(load.concurrency(9))
+    profile.apply_to(simulation).run(load.concurrency(9))
 }
 
 #[test]

@@ -87,9 +87,9 @@ fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) ->
     )
 }
 
-fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, simulation: Simulation) -> Run {
     let load = Load::of(workload::GCounter).rate(20.0).time_limit(secs(10));
-    profile.apply_to(nodes).run(load.concurrency(12))
+    profile.apply_to(simulation).run(load.concurrency(12))
 }
 
 #[test]

@@ -155,9 +155,9 @@ impl Node for GSet {
 }
 
 fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
-    let nodes = Simulation::new(seed).nodes(3, move |_: &Context| GSet::new(flaw));
+    let simulation = Simulation::new(seed).nodes(3, move |_: &Context| GSet::new(flaw));
     let load = Load::of(workload::GSet).rate(20.0).time_limit(secs(10));
-    profile.apply_to(nodes).run(load)
+    profile.apply_to(simulation).run(load)
 }
 
 #[test]

@@ -202,13 +202,13 @@ impl Node for Balancer {
 }
 
 fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
-    let nodes = Simulation::new(seed).nodes(3, move |_: &Context| Balancer::new(flaw));
+    let simulation = Simulation::new(seed).nodes(3, move |_: &Context| Balancer::new(flaw));
     let load = Load::of(workload::Jobs)
         .option("capacities", "4")
         .option("load", 0.4)
         .option("skew", 0.4)
         .time_limit(secs(5));
-    profile.apply_to(nodes).run(load)
+    profile.apply_to(simulation).run(load)
 }
 
 #[test]

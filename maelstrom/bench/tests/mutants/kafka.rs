@@ -183,9 +183,9 @@ fn run<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
 
 /// Like `run`, but at a high request rate. Some flaws appear only when many operations are concurrent.
 fn run_at_high_rate<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
-    let nodes = Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default());
+    let simulation = Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default());
     let load = Load::of(workload::Kafka).rate(500.0).time_limit(secs(4));
-    profile.apply_to(nodes).run(load.concurrency(4))
+    profile.apply_to(simulation).run(load.concurrency(4))
 }
 
 /// Runs one of the deliberately incorrect solutions from the kafka lesson.
@@ -196,9 +196,9 @@ fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) ->
     )
 }
 
-fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, simulation: Simulation) -> Run {
     let load = Load::of(workload::Kafka).rate(100.0).time_limit(secs(10));
-    profile.apply_to(nodes).run(load.concurrency(4))
+    profile.apply_to(simulation).run(load.concurrency(4))
 }
 
 #[test]

@@ -287,11 +287,12 @@ impl Node for Election {
 
 fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     let disks = Disks::default();
-    let nodes = Simulation::new(seed).nodes(3, move |cx: &Context| Election::new(flaw, &disks, cx));
+    let simulation =
+        Simulation::new(seed).nodes(3, move |cx: &Context| Election::new(flaw, &disks, cx));
     let load = Load::of(workload::LeaderElection)
         .rate(60.0)
         .time_limit(secs(15));
-    profile.apply_to(nodes).run(load)
+    profile.apply_to(simulation).run(load)
 }
 
 #[test]

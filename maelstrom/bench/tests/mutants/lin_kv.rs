@@ -234,9 +234,9 @@ fn run(bug: Bug, profile: FaultProfile, seed: Seed) -> Run {
         registers: (*disk).clone(),
         disk: Rc::clone(&disk),
     };
-    let nodes = Simulation::new(seed).nodes(3, make_node);
+    let cluster = Simulation::new(seed).nodes(3, make_node);
     let load = Load::of(workload::LinKv).rate(200.0).time_limit(secs(10));
-    profile.apply_to(nodes).run(load.concurrency(6))
+    profile.apply_to(cluster).run(load.concurrency(6))
 }
 
 #[test]

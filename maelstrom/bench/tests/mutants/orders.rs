@@ -21,16 +21,16 @@ enum Flaw {
     #[default]
     None,
     ChecksStockNonAtomically,
-    ReadsStockFromCopy,
-    ReadsStatusFromCopy,
+    ReadsStaleStock,
+    ReadsStaleStatus,
     RedecidesRejectedOrders,
     DropsOrders,
     DropsEarlyPayments,
     DropsRestocks,
-    PaysTwice,
+    AcceptsSecondPayment,
     CountsRestocksTwice,
-    RejectsAtRandom,
-    KeepsPartOfRejectedOrder,
+    RejectsWithoutReason,
+    DeductsForRejectedOrder,
     CountsOnlyLocalOrders,
     CountsRepeatedOrders,
     RefusesStatistics,
@@ -56,16 +56,16 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     |profile, seed| run(Flaw::None, profile, seed),
     &[
         mutant!(ChecksStockNonAtomically: "check the stock and reduce it in two steps" => "oversold"),
-        mutant!(ReadsStockFromCopy: "read stock from a copy that lags" => "stock-out-of-bounds"),
-        mutant!(ReadsStatusFromCopy: "read orders from a copy that lags" => "stale-status"),
+        mutant!(ReadsStaleStock: "read stock from a copy that lags" => "stock-out-of-bounds"),
+        mutant!(ReadsStaleStatus: "read orders from a copy that lags" => "stale-status"),
         mutant!(RedecidesRejectedOrders: "decide a rejected order again when it is repeated" => "decision-changed"),
         mutant!(DropsOrders: "accept one order in ten without storing it" => "lost-order"),
         mutant!(DropsEarlyPayments: "drop payments that come before their order" => "lost-payment"),
         mutant!(DropsRestocks: "acknowledge one restock in three without storing it" => "lost-restock"),
-        mutant!(PaysTwice: "accept a second payment for an order" => "double-payment"),
+        mutant!(AcceptsSecondPayment: "accept a second payment for an order" => "double-payment"),
         mutant!(CountsRestocksTwice: "count a repeated restock again" => "counted-twice"),
-        mutant!(RejectsAtRandom: "reject one order in ten" => "unjustified-rejection"),
-        mutant!(KeepsPartOfRejectedOrder: "keep the first line of an order whose second line fails" => "leak"),
+        mutant!(RejectsWithoutReason: "reject one order in ten" => "unjustified-rejection"),
+        mutant!(DeductsForRejectedOrder: "keep the first line of an order whose second line fails" => "leak"),
         mutant!(CountsOnlyLocalOrders: "count only the orders that they received themselves" => "nodes-disagree"),
         mutant!(CountsRepeatedOrders: "count repeated orders in the statistics" => "wrong-statistics"),
         mutant!(RefusesStatistics: "have no statistics at n2" => "no-final-answer"),
@@ -159,10 +159,11 @@ impl Shop {
 struct ShopNode {
     flaw: Flaw,
     shop: RefCell<Shop>,
-    copy: RefCell<Shop>,
+    stale_copy: RefCell<Shop>,
     /// Statistics for only those orders that this node forwarded to n0.
     local_statistics: RefCell<Statistics>,
-    should_inject_calls: Cell<u64>,
+    /// The number of times that `should_inject` has been called.
+    injection_check_count: Cell<u64>,
 }
 
 impl ShopNode {
@@ -173,18 +174,18 @@ impl ShopNode {
         }
     }
 
-    /// Returns whether to inject `flaw` now. If the node has this flaw, the method returns `true` once every `one_in`
+    /// Returns whether to inject `flaw` now. If the node has this flaw, the method returns `true` once every `period`
     /// calls. Otherwise it always returns `false`.
-    fn should_inject(&self, flaw: Flaw, one_in: u64) -> bool {
-        self.should_inject_calls
-            .set(self.should_inject_calls.get() + 1);
-        self.flaw == flaw && self.should_inject_calls.get().is_multiple_of(one_in)
+    fn should_inject(&self, flaw: Flaw, period: u64) -> bool {
+        self.injection_check_count
+            .set(self.injection_check_count.get() + 1);
+        self.flaw == flaw && self.injection_check_count.get().is_multiple_of(period)
     }
 
     /// Returns the stale copy of the shop if the node has `stale_read_flaw`, and otherwise the current shop.
-    fn shop_or_copy(&self, stale_read_flaw: Flaw) -> Ref<'_, Shop> {
+    fn shop_to_read(&self, stale_read_flaw: Flaw) -> Ref<'_, Shop> {
         if self.flaw == stale_read_flaw {
-            self.copy.borrow()
+            self.stale_copy.borrow()
         } else {
             self.shop.borrow()
         }
@@ -213,7 +214,7 @@ impl ShopNode {
         if self.flaw == Flaw::ChecksStockNonAtomically {
             sleep(ms(100)).await;
         }
-        if self.should_inject(Flaw::RejectsAtRandom, 10) {
+        if self.should_inject(Flaw::RejectsWithoutReason, 10) {
             accepted = false;
         }
         let mut shop = self.shop.borrow_mut();
@@ -221,7 +222,7 @@ impl ShopNode {
         if accepted {
             lines.iter().for_each(|line| shop.deduct_stock(line));
             Shop::add_to_statistics(&mut shop.statistics, &lines);
-        } else if self.flaw == Flaw::KeepsPartOfRejectedOrder && shop.has_stock(&lines[0]) {
+        } else if self.flaw == Flaw::DeductsForRejectedOrder && shop.has_stock(&lines[0]) {
             shop.deduct_stock(&lines[0]);
         }
         status_name(accepted)
@@ -242,7 +243,7 @@ impl ShopNode {
         }
         match order.accepted {
             None => "held",
-            Some(true) if self.flaw == Flaw::PaysTwice => "paid",
+            Some(true) if self.flaw == Flaw::AcceptsSecondPayment => "paid",
             Some(true) if order.payments[0] == payment => "paid",
             Some(_) => "refunded",
         }
@@ -271,7 +272,7 @@ impl ShopNode {
                 json!({ "type": "pay_ok", "status": self.apply_payment(order, payment) })
             }
             Request::Status { order } => {
-                let shop = self.shop_or_copy(Flaw::ReadsStatusFromCopy);
+                let shop = self.shop_to_read(Flaw::ReadsStaleStatus);
                 let (status, mut payment) = shop.status(&order);
                 if payment.is_some() && self.flaw == Flaw::InventsPayments {
                     payment = Some("none");
@@ -279,7 +280,7 @@ impl ShopNode {
                 json!({ "type": "status_ok", "status": status, "payment": payment })
             }
             Request::Stock { product } => {
-                let shop = self.shop_or_copy(Flaw::ReadsStockFromCopy);
+                let shop = self.shop_to_read(Flaw::ReadsStaleStock);
                 let stock = shop.stock.get(&product).copied().unwrap_or_default();
                 match self.flaw {
                     Flaw::StockIsString => {
@@ -336,18 +337,18 @@ impl Node for ShopNode {
         loop {
             sleep(COPY_REFRESH_INTERVAL).await;
             let snapshot = self.shop.borrow().clone();
-            self.copy.replace(snapshot);
+            self.stale_copy.replace(snapshot);
         }
     }
 }
 
 fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
-    let nodes = Simulation::new(seed).nodes(3, move |_: &Context| ShopNode::new(flaw));
+    let simulation = Simulation::new(seed).nodes(3, move |_: &Context| ShopNode::new(flaw));
     let load = Load::of(workload::Orders)
         .rate(60.0)
         .concurrency(9)
         .time_limit(secs(15));
-    profile.apply_to(nodes).run(load)
+    profile.apply_to(simulation).run(load)
 }
 
 #[test]

@@ -68,7 +68,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "send each change to the others only once",
             profile: FaultProfile::Partitions,
             anomaly: "impossible sum",
-            run: run_lesson_solution,
+            run: run_naive_solution,
         },
     ],
 );
@@ -172,18 +172,18 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 /// Runs the naive solution that sends each delta only once.
-fn run_lesson_solution(profile: FaultProfile, seed: Seed) -> Run {
+fn run_naive_solution(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(3, |cx: &Context| Strategy::Changes.node(cx)),
     )
 }
 
-fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, simulation: Simulation) -> Run {
     let load = Load::of(workload::PnCounter)
         .rate(20.0)
         .time_limit(secs(10));
-    profile.apply_to(nodes).run(load)
+    profile.apply_to(simulation).run(load)
 }
 
 #[test]

@@ -108,12 +108,12 @@ impl MutantSuite {
         let seed_count = self.seeds_needed()[index].as_ref().ok()?;
         let seed = Seed(seed_count.checked_sub(1)?);
         let runner_for = |scenario: Scenario| move || scenario(mutant.profile, seed);
-        let [smallest_run, correct_run] = shrink_with_reference(
+        let [smallest_run, correct_version_run] = shrink_with_reference(
             SHRINK_BUDGET,
             runner_for(mutant.run),
             runner_for(self.run_correct_version),
         )?;
-        let results = correct_run.results();
+        let results = correct_version_run.results();
         assert_ne!(
             results.workload().verdict(),
             Verdict::Invalid,
@@ -145,15 +145,15 @@ impl MutantSuite {
 
     /// Asserts that the correct version passes with each `(fault profile, seed)` pair that any mutant was run with.
     pub fn assert_correct_version_accepted(&self) {
-        let mut tried_scenarios = BTreeSet::new();
+        let mut tried_pairs = BTreeSet::new();
         for (mutant, seed_count) in self.mutants.iter().zip(self.seeds_needed()) {
             for seed in 0..*seed_count.as_ref().unwrap_or(&MAX_SEEDS) {
-                if tried_scenarios.insert((mutant.profile, seed)) {
+                if tried_pairs.insert((mutant.profile, seed)) {
                     (self.run_correct_version)(mutant.profile, Seed(seed)).assert_safe();
                 }
             }
         }
-        assert!(!tried_scenarios.is_empty(), "there are no mutants");
+        assert!(!tried_pairs.is_empty(), "there are no mutants");
     }
 }
 

@@ -40,11 +40,11 @@ fn table_rows(last_column: impl Fn(&'static MutantSuite) -> Vec<String> + Sync) 
     });
     for (suite, cells) in ALL_SUITES.iter().zip(last_cells) {
         let workload = suite.workload.name();
-        let file = workload.replace('-', "_");
-        let mut first_cell = format!("[{workload}]({file}.rs)");
+        let file_stem = workload.replace('-', "_");
+        let mut first_cell = format!("[{workload}]({file_stem}.rs)");
         // For each mutant, `seeds_needed` gives the number of seeds that it took to expose the mutant's flaw.
-        let outcomes = suite.seeds_needed().iter().zip(cells);
-        for (mutant, (seed_count, last_cell)) in suite.mutants.iter().zip(outcomes) {
+        let measurements = suite.seeds_needed().iter().zip(cells);
+        for (mutant, (seed_count, last_cell)) in suite.mutants.iter().zip(measurements) {
             let seed_count = seed_count
                 .as_ref()
                 .map_or("never".to_owned(), u64::to_string);

@@ -212,10 +212,10 @@ fn run(bug: Bug, profile: FaultProfile, seed: Seed) -> Run {
         bug,
         lists: RefCell::default(),
     };
-    let nodes = Simulation::new(seed).nodes(3, make_node);
+    let cluster = Simulation::new(seed).nodes(3, make_node);
     let load = Load::of(workload::TxnListAppend).rate(100.0);
     profile
-        .apply_to(nodes)
+        .apply_to(cluster)
         .run(load.time_limit(secs(10)).concurrency(9))
 }
 

@@ -153,10 +153,10 @@ fn execute_buffered(txn: &mut [MicroOp], mut read: impl FnMut(i64) -> Option<i64
 
 /// Runs a database under high contention, and checks the history against the isolation level `level`.
 fn run<D: Database>(level: &str, profile: FaultProfile, seed: Seed) -> Run {
-    let nodes = Simulation::new(seed).nodes(1, |_: &Context| Server(D::default()));
+    let cluster = Simulation::new(seed).nodes(1, |_: &Context| Server(D::default()));
     let load = Load::of(workload::TxnRwRegister).consistency_model(level);
     let load = load.rate(400.0).concurrency(8).key_count(4);
-    let run = profile.apply_to(nodes).run(load.time_limit(secs(10)));
+    let run = profile.apply_to(cluster).run(load.time_limit(secs(10)));
     assert_eq!(run.protocol_violations(), 0);
     run
 }

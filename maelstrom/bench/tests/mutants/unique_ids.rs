@@ -196,13 +196,13 @@ fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) ->
     )
 }
 
-fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, simulation: Simulation) -> Run {
     // The run is long because each kill stalls the node's clients. They wait for a 5 s timeout before they send another
     // request.
     let load = Load::of(workload::UniqueIds)
         .rate(100.0)
         .time_limit(secs(30));
-    profile.apply_to(nodes).run(load.concurrency(9))
+    profile.apply_to(simulation).run(load.concurrency(9))
 }
 
 #[test]

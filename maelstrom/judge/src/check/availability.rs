@@ -138,18 +138,18 @@ mod tests {
     }
 
     #[test]
-    fn ok_fraction_is_compared_with_target() {
-        for met_target in [None, Some("0"), Some("3/4"), Some("0.75")] {
-            let analysis = check_three_of_four_ok(met_target);
-            assert_eq!(analysis.verdict(), Verdict::Valid, "{met_target:?}");
+    fn ok_fraction_is_compared_with_requirement() {
+        for met_requirement in [None, Some("0"), Some("3/4"), Some("0.75")] {
+            let analysis = check_three_of_four_ok(met_requirement);
+            assert_eq!(analysis.verdict(), Verdict::Valid, "{met_requirement:?}");
             assert_eq!(
                 analysis.to_edn(),
                 value("{:valid? true, :ok-fraction 0.75}")
             );
         }
-        for missed_target in ["0.7500001", "1", "1.0", "total"] {
-            let analysis = check_three_of_four_ok(Some(missed_target));
-            assert_eq!(analysis.verdict(), Verdict::Invalid, "{missed_target}");
+        for unmet_requirement in ["0.7500001", "1", "1.0", "total"] {
+            let analysis = check_three_of_four_ok(Some(unmet_requirement));
+            assert_eq!(analysis.verdict(), Verdict::Invalid, "{unmet_requirement}");
             assert!(
                 analysis
                     .explanation()

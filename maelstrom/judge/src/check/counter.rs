@@ -15,10 +15,10 @@ use crate::history::{History, Kind, Operation};
 /// read may return). If the set needs more ranges, the verdict is unknown. In the worst case, each
 /// uncertain add doubles the number of ranges. That happens if the deltas are so far apart that no
 /// ranges merge.
-const RANGES_MAX: usize = 1 << 18;
+const MAX_RANGES: usize = 1 << 18;
 
 /// An explanation lists at most this many wrong reads, and at most this many acceptable ranges.
-const MAX_EXPLAINED: usize = 8;
+const MAX_LISTED_ITEMS: usize = 8;
 
 /// The result of checking a counter: the final reads, and the values that they may return.
 #[derive(Clone, Debug)]
@@ -29,7 +29,7 @@ pub struct CounterAnalysis {
     /// The number of adds that may or may not have happened.
     pub uncertain_count: usize,
     /// The acceptable values, as inclusive ranges in ascending order. Adjacent ranges are merged.
-    /// The field is `None` if more than `RANGES_MAX` ranges would be needed.
+    /// The field is `None` if more than `MAX_RANGES` ranges would be needed.
     pub acceptable: Option<Vec<(i128, i128)>>,
     /// Every final read that completed.
     pub final_reads: Vec<Operation>,
@@ -75,7 +75,7 @@ pub fn check(history: &History) -> CounterAnalysis {
 
 /// Returns every value that can be formed by adding a subset of `deltas` to `base`. The result is a
 /// list of inclusive ranges in ascending order, with adjacent ranges merged. Returns `None` if
-/// there are more than [`RANGES_MAX`] ranges.
+/// there are more than [`MAX_RANGES`] ranges.
 ///
 /// Equal deltas are combined into groups of size 1, 2, 4 and so on, plus one group for the
 /// remainder. Subsets of these groups yield the same sums as subsets of the individual deltas, so
@@ -95,7 +95,7 @@ fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
                 .map(|(lo, hi)| (lo + delta, hi + delta))
                 .collect();
             ranges = union(&ranges, shifted);
-            if ranges.len() > RANGES_MAX {
+            if ranges.len() > MAX_RANGES {
                 return None;
             }
             remaining -= group_size;
@@ -169,7 +169,7 @@ impl Analysis for CounterAnalysis {
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let contradictions = self.errors.iter().take(MAX_EXPLAINED).map(|op| {
+        let contradictions = self.errors.iter().take(MAX_LISTED_ITEMS).map(|op| {
             let contradiction =
                 Contradiction::new("wrong-sum", describe_wrong_read(op), [op.index]);
             contradiction.about(Flaw::Balance, None, vec![op.value.clone()])
@@ -202,20 +202,23 @@ impl Analysis for CounterAnalysis {
         if self.errors.is_empty() {
             return None;
         }
-        let ranges_text = acceptable.iter().take(MAX_EXPLAINED).map(|(lo, hi)| {
+        let ranges_text = acceptable.iter().take(MAX_LISTED_ITEMS).map(|(lo, hi)| {
             if lo == hi {
                 lo.to_string()
             } else {
                 format!("{lo} to {hi}")
             }
         });
-        let ellipsis = if acceptable.len() > MAX_EXPLAINED {
+        let ellipsis = if acceptable.len() > MAX_LISTED_ITEMS {
             " or …"
         } else {
             ""
         };
         let ranges_text = ranges_text.collect::<Vec<_>>().join(" or ");
-        let wrong_reads = indented(self.errors.iter().map(describe_wrong_read), MAX_EXPLAINED);
+        let wrong_reads = indented(
+            self.errors.iter().map(describe_wrong_read),
+            MAX_LISTED_ITEMS,
+        );
         Some(format!(
             "a final read must return {ranges_text}{ellipsis}, because {adds}. These did not:{wrong_reads}"
         ))
@@ -245,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn final_read_may_include_uncertain_but_not_failed_add() {
+    fn final_read_may_include_uncertain_adds_but_not_failed_adds() {
         for read in ["5", "8"] {
             let analysis = check_final_read(read);
             assert_eq!(analysis.verdict(), Verdict::Valid, "{read}");
@@ -257,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn results_list_wrong_reads_and_acceptable_values() {
+    fn results_include_wrong_reads_and_acceptable_values() {
         let analysis = check_final_read("6");
         assert_eq!(
             analysis.to_edn(),
@@ -293,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn subset_sums_are_maximal_ranges() {
+    fn subset_sums_are_merged_into_ranges() {
         for (base, deltas, expected) in [
             (0, vec![], vec![(0, 0)]),
             (7, vec![0, 0], vec![(7, 7)]),
@@ -324,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn subset_sums_limit_ranges_but_not_deltas() {
+    fn subset_sums_fails_on_too_many_ranges_but_not_on_many_deltas() {
         let deltas: Vec<i128> = (0..5000).map(|i| i % 10 - 5).collect();
         assert_eq!(subset_sums(0, &deltas).unwrap().len(), 1);
         let even_sums = subset_sums(0, &vec![2; 200_000]).unwrap();

@@ -21,7 +21,7 @@ impl<'h> Interner<'h> {
     /// Returns the ID of a value. A new value gets the next free ID.
     pub(super) fn intern(&mut self, value: &'h Value) -> usize {
         self.get(value).unwrap_or_else(|| {
-            let number = self.values.len();
+            let id = self.values.len();
             self.values.push(value);
             match as_index(value) {
                 // Keep large integers out of `small_ints`, so that its length stays proportional to
@@ -29,19 +29,19 @@ impl<'h> Interner<'h> {
                 Some(index) if index < 4 * self.values.len() + 64 => {
                     self.small_ints
                         .resize(self.small_ints.len().max(index + 1), None);
-                    self.small_ints[index] = Some(number as u32);
+                    self.small_ints[index] = Some(id as u32);
                 }
-                _ => _ = self.other_values.insert(value, number as u32),
+                _ => _ = self.other_values.insert(value, id as u32),
             }
-            number
+            id
         })
     }
 
     /// Returns the ID of a value, or `None` if the value has not been interned.
     pub(super) fn get(&self, value: &Value) -> Option<usize> {
-        let from_table = as_index(value).and_then(|index| *self.small_ints.get(index)?);
-        let number = from_table.or_else(|| self.other_values.get(value).copied())?;
-        Some(number as usize)
+        let small_int_id = as_index(value).and_then(|index| *self.small_ints.get(index)?);
+        let id = small_int_id.or_else(|| self.other_values.get(value).copied())?;
+        Some(id as usize)
     }
 }
 

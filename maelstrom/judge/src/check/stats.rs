@@ -63,7 +63,7 @@ pub struct StatsAnalysis {
     /// The counts for each function.
     pub by_f: BTreeMap<String, Counts>,
     /// For each function, the first error that one of its operations returned.
-    errors: BTreeMap<String, Value>,
+    first_errors: BTreeMap<String, Value>,
     /// If true, the run is valid as soon as one operation succeeds. If false, each function needs a
     /// successful operation.
     accepts_any_success: bool,
@@ -79,9 +79,11 @@ pub fn check(history: &History) -> StatsAnalysis {
             None => stats.by_f.entry(op.f.to_string()).or_default().add(op.kind),
         }
         if let Some(error) = &op.error
-            && !stats.errors.contains_key(&*op.f)
+            && !stats.first_errors.contains_key(&*op.f)
         {
-            stats.errors.insert(op.f.to_string(), (**error).clone());
+            stats
+                .first_errors
+                .insert(op.f.to_string(), (**error).clone());
         }
     }
     stats
@@ -129,7 +131,7 @@ impl Analysis for StatsAnalysis {
         let lines: Vec<_> = self
             .functions_without_success()
             .map(|(f, Counts { fail, info, .. })| {
-                let error = match self.errors.get(f) {
+                let error = match self.first_errors.get(f) {
                     Some(error) => format!(". The first error: {}", describe_error(error)),
                     None => String::new(),
                 };

@@ -180,11 +180,11 @@ impl Cells {
     /// Returns the cell for `value` without storing anything, or `None` if the arena has no such cell. This method
     /// cannot look up lists, symbols or `nil`.
     pub fn find(&self, value: &Value) -> Option<Cell> {
-        let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_ids.get(text)?).into()));
+        let find_text = |tag, text: &str| Some(Cell::new(tag, (*self.text_ids.get(text)?).into()));
         match value {
             Value::Bool(flag) => Some(if *flag { Cell::TRUE } else { Cell::FALSE }),
-            Value::Str(name) => text(STR, name),
-            Value::Keyword(name) => text(KEYWORD, name),
+            Value::Str(name) => find_text(STR, name),
+            Value::Keyword(name) => find_text(KEYWORD, name),
             _ => value.as_int().and_then(Cell::int).or_else(|| {
                 Some(Cell::new(
                     FULL_VALUE,
@@ -237,10 +237,10 @@ impl Cells {
     /// numeric strings.
     pub fn as_integer(&self, cell: Cell) -> Option<i64> {
         let text = self.as_name(cell).map(str::trim);
-        let text = || text?.trim_start_matches(':').parse().ok();
+        let parse_text = || text?.trim_start_matches(':').parse().ok();
         match self.as_full_value(cell) {
             Some(Value::Float(Float(x))) if x.fract() == 0.0 => Some(*x as i64),
-            _ => cell.as_int().or_else(text),
+            _ => cell.as_int().or_else(parse_text),
         }
     }
 

@@ -17,7 +17,7 @@ impl Instant {
         let mut parts = date.split('-');
         let year = parts.next().filter(|year| year.len() == 4);
         let year: i64 = year?.parse().ok()?;
-        let mut next_part = || parts.next().map_or(Some(1), parse_two_digits);
+        let mut next_part = || parts.next().map_or(Some(1), parse_up_to_two_digits);
         let (month, day) = (next_part()?, next_part()?);
         if parts.next().is_some() || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
             return None;
@@ -43,21 +43,22 @@ pub(crate) fn nanoseconds_of_day(time_of_day: &str) -> Option<i128> {
         .split_once(['.', ','])
         .unwrap_or((time_of_day, ""));
     let mut parts = hh_mm_ss.split(':');
-    let hours = parse_two_digits(parts.next()?)?;
-    let mut next_part = || parts.next().map_or(Some(0), parse_two_digits);
+    let hours = parse_up_to_two_digits(parts.next()?)?;
+    let mut next_part = || parts.next().map_or(Some(0), parse_up_to_two_digits);
     let (minutes, seconds) = (next_part()?, next_part()?);
     if parts.next().is_some() || hours > 24 || minutes > 59 || seconds > 60 {
         return None;
     }
-    let is_fraction = fraction.len() <= 18 && fraction.bytes().all(|byte| byte.is_ascii_digit());
+    let is_valid_fraction =
+        fraction.len() <= 18 && fraction.bytes().all(|byte| byte.is_ascii_digit());
     // Pad or truncate the fraction to exactly nine digits.
     let digits = format!("{fraction:0<9.9}");
-    let nanos: i128 = digits.parse().ok().filter(|_| is_fraction)?;
+    let nanos: i128 = digits.parse().ok().filter(|_| is_valid_fraction)?;
     let seconds = i128::from(hours * 3600 + minutes * 60 + seconds);
     Some(seconds * NANOS_PER_SECOND + nanos)
 }
 
-fn parse_two_digits(text: &str) -> Option<i64> {
+fn parse_up_to_two_digits(text: &str) -> Option<i64> {
     let is_number = matches!(text.len(), 1 | 2) && text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|_| is_number)
 }
@@ -71,8 +72,8 @@ fn parse_offset_seconds(offset: &str) -> Option<i64> {
     let sign = if digits.starts_with('-') { -1 } else { 1 };
     let digits = digits[1..].replace(':', "");
     let (hours, minutes) = (digits.get(..2)?, digits.get(2..).filter(|m| !m.is_empty()));
-    let minutes = minutes.map_or(Some(0), parse_two_digits)?;
-    Some(sign * (parse_two_digits(hours)? * 3600 + minutes * 60))
+    let minutes = minutes.map_or(Some(0), parse_up_to_two_digits)?;
+    Some(sign * (parse_up_to_two_digits(hours)? * 3600 + minutes * 60))
 }
 
 /// Returns the number of days from January 1, 1970, to the given date in the Gregorian calendar.

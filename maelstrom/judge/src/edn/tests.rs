@@ -95,7 +95,7 @@ fn integers_and_floats_sort_numerically() {
 }
 
 #[test]
-fn in_order_wrapper_preserves_order_and_parses_as_map() {
+fn ordered_map_is_printed_unsorted_and_round_trips() {
     let entries = || {
         vec![
             ("workload", parse("{:b 1}").unwrap()),

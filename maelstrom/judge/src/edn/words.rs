@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn readable_text_omits_unnecessary_quotes() {
-        for (edn, words) in [
+        for (edn, expected_text) in [
             ("nil", "nothing"),
             (":net-timeout", "net-timeout"),
             ("[:timeout \"no reply\"]", "timeout: no reply"),
@@ -56,7 +56,7 @@ mod tests {
             ),
             ("[\"true\" \"x\"]", "[\"true\", x]"),
         ] {
-            assert_eq!(value(edn).words(), words);
+            assert_eq!(value(edn).words(), expected_text);
         }
     }
 }

@@ -16,11 +16,11 @@ impl History {
     /// Returns `None` if the values already contain the keys. Also returns `None` if this is not a history of key-value
     /// operations, or if some operations have a `key` field and others do not.
     pub fn with_keys(&self) -> Option<History> {
-        let mut key_field_flags = self
+        let mut has_key_field_per_operation = self
             .pairs()
             .map(|(invocation, _)| has_key_field(invocation));
-        let first_flag = key_field_flags.next()??;
-        if key_field_flags.any(|has_field| has_field != Some(first_flag)) {
+        let first_has_field = has_key_field_per_operation.next()??;
+        if has_key_field_per_operation.any(|has_field| has_field != Some(first_has_field)) {
             return None;
         }
         let mut keyed_history = History::default();

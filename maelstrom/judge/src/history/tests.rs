@@ -39,7 +39,7 @@ fn completion_without_an_invocation_is_unpaired() {
 }
 
 #[test]
-fn well_formedness_requires_sequential_processes() {
+fn each_process_must_alternate_invocations_and_completions() {
     // Each case is a history and the index of its first malformed entry, if any.
     for (text, malformed_index) in [
         (
@@ -146,7 +146,7 @@ fn exception_class_is_the_outermost_class() {
 }
 
 #[test]
-fn read_error_includes_file_name() {
+fn error_for_a_missing_file_includes_the_file_name() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.txt");
     let expected = history("0 invoke read nil\n0 ok read [1 2]");

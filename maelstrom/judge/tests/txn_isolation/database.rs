@@ -117,10 +117,10 @@ pub fn run(
         clients: (0..CLIENTS).map(idle_client).collect(),
     };
     let mut txns = txns.iter();
-    for &choice in schedule {
-        let client = usize::from(choice) % CLIENTS as usize;
+    for &byte in schedule {
+        let client = usize::from(byte) % CLIENTS as usize;
         if !database.clients[client].txn.is_empty() {
-            database.advance_txn(client, choice / CLIENTS as u8);
+            database.advance_txn(client, byte / CLIENTS as u8);
         } else if let Some(txn) = txns.next() {
             database.begin_txn(client, txn);
         }
@@ -130,7 +130,7 @@ pub fn run(
 
 impl Database {
     /// Returns whether a transaction's writes are buffered until it commits.
-    fn is_buffered(&self) -> bool {
+    fn are_writes_buffered(&self) -> bool {
         matches!(
             self.isolation,
             Isolation::Snapshot | Isolation::ReadCommitted
@@ -171,11 +171,11 @@ impl Database {
     }
 
     fn execute_micro_op(&mut self, client: usize, (is_read, key, value): (bool, u64, u64)) {
-        let is_buffered = self.is_buffered();
+        let are_writes_buffered = self.are_writes_buffered();
         let client_state = &mut self.clients[client];
         client_state.next_op_index += 1;
         if !is_read {
-            if !is_buffered {
+            if !are_writes_buffered {
                 self.state.write(key, value);
             }
             return;
@@ -215,7 +215,7 @@ impl Database {
         let writes = || txn.iter().filter(|(is_read, ..)| !*is_read);
         let has_conflict = self.isolation == Isolation::Snapshot
             && writes().any(|(_, key, _)| self.state.was_written_after(*key, snapshot));
-        if self.is_buffered() && !has_conflict {
+        if self.are_writes_buffered() && !has_conflict {
             self.state.commit_count += 1;
             writes().for_each(|&(_, key, value)| self.state.write(key, value));
         }

@@ -34,7 +34,7 @@ fn assert_permitted(data_type: DataType, history: &History, model: &str) {
 }
 
 prop_compose! {
-    fn transactions()(
+    fn arbitrary_workload()(
         txns in prop::collection::vec(
             // A transaction is a list of `(is_read, key)` pairs.
             prop::collection::vec((any::<bool>(), 0..4_u64), 1..5),
@@ -52,15 +52,15 @@ proptest! {
 
     #[test]
     fn serial_transactions_are_strictly_serializable(
-        (txns, schedule, data_type) in transactions(),
+        (txns, schedule, data_type) in arbitrary_workload(),
     ) {
         let history = run(Isolation::Serial, data_type, &txns, &schedule);
         assert_permitted(data_type, &history, "strict-serializable");
     }
 
     #[test]
-    fn stale_reads_are_serializable(
-        (txns, schedule, data_type) in transactions(),
+    fn database_with_stale_reads_is_serializable(
+        (txns, schedule, data_type) in arbitrary_workload(),
     ) {
         let history = run(Isolation::Stale, data_type, &txns, &schedule);
         assert_permitted(data_type, &history, "serializable");
@@ -68,7 +68,7 @@ proptest! {
 
     #[test]
     fn snapshot_database_satisfies_strong_snapshot_isolation(
-        (txns, schedule, data_type) in transactions(),
+        (txns, schedule, data_type) in arbitrary_workload(),
     ) {
         let history = run(Isolation::Snapshot, data_type, &txns, &schedule);
         assert_permitted(data_type, &history, "strong-snapshot-isolation");
@@ -76,7 +76,7 @@ proptest! {
 
     #[test]
     fn read_committed_database_satisfies_strong_read_committed(
-        (txns, schedule, data_type) in transactions(),
+        (txns, schedule, data_type) in arbitrary_workload(),
     ) {
         let history = run(Isolation::ReadCommitted, data_type, &txns, &schedule);
         assert_permitted(data_type, &history, "strong-read-committed");

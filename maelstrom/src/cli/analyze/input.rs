@@ -57,8 +57,8 @@ impl Input {
         // A history file may be inside a run directory. In that case, use that run's record too.
         let parent_run = || RunDirectory::open(directory_of(&path));
         let parent_run = name.starts_with("history.").then(parent_run);
-        let source = run.as_ref().or(parent_run.as_ref());
-        let record = source.map_or(Ok(None), RunDirectory::record);
+        let source_run = run.as_ref().or(parent_run.as_ref());
+        let record = source_run.map_or(Ok(None), RunDirectory::record);
         let record = record.map_err(|error| format!("{error:#}"))?;
         if let Some(run) = run.as_ref().filter(|run| !run.has_history()) {
             if let RunState::Aborted(reason) = run.state() {
@@ -86,8 +86,8 @@ impl Input {
             settings.options.set(name.as_str(), value);
         }
         Ok(Input {
-            is_truncated: source.is_some_and(RunDirectory::is_history_truncated),
-            operation_count: source.and_then(RunDirectory::operation_count),
+            is_truncated: source_run.is_some_and(RunDirectory::is_history_truncated),
+            operation_count: source_run.and_then(RunDirectory::operation_count),
             warning: run.as_ref().and_then(unfinished_run_warning),
             run,
             path,

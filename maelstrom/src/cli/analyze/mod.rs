@@ -128,14 +128,14 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     for problem in problems {
         eprint_line(format_args!("eddy: {problem}"));
     }
-    let problems: Vec<String> = (input.warning.into_iter())
+    let input_warnings: Vec<String> = (input.warning.into_iter())
         .chain(truncation_warning)
         .chain(stale_link_warning(&input.path))
         .collect();
     let console_summary = Summary {
         run: &summary,
         results: &results,
-        problems: &problems,
+        problems: &input_warnings,
         page: page.clone().or_else(|| {
             let stored_page = directory?.join("index.html");
             stored_page.is_file().then_some(stored_page)

@@ -13,12 +13,12 @@ use eddy_judge::history::{Dialect, Order, Transcript};
 pub(super) struct FormatOptions {
     /// What a field means, such as key=room. The meanings are type, process, f, value, argument, answer, key, from, to,
     /// status, success, failure, indeterminate, found, condition, error, index, time, start, end, duration and ignore.
-    /// With read:status=result, the field result is a status for reads only. May be repeated
+    /// read:status=result makes the field "result" a status for reads only. May be repeated
     #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field)]
     field: Vec<Mapping>,
 
-    /// Maps a name in the history to a model operation, such as add=credit. ignore=ping skips operations named ping.
-    /// May be repeated
+    /// Maps a name in the history to a model operation, such as add=credit. Use ignore=ping to skip "ping". May be
+    /// repeated
     #[arg(long, value_name = "OPERATION=NAME", value_parser = parse_operation)]
     operation: Vec<Mapping>,
 

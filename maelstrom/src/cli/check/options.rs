@@ -69,7 +69,7 @@ impl CheckOptions {
         options.initial = self.initial.clone().unwrap_or_default();
         options.overdrafts = self.overdrafts;
         options.total = self.total;
-        // Only the JSON output shows the details of valid keys, so the checker may otherwise skip them.
+        // Only the JSON output shows details for valid keys. Without `--json`, the checker need not compute them.
         options.verdicts_only = !self.json;
         options
     }

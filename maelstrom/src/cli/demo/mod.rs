@@ -92,11 +92,11 @@ fn test_node(name: &str, workbench: &Workbench) -> Result<FinishedRun> {
 
 fn demo_spec(name: &str, workbench: &Workbench) -> Result<TestSpec> {
     let eddy = std::env::current_exe().context("the path of eddy itself")?;
-    let words = ["--bin".into(), eddy.into_os_string()]
+    let args = ["--bin".into(), eddy.into_os_string()]
         .into_iter()
         .chain(OPTIONS.split(' ').map(Into::into))
         .chain(["--", "node", name].map(Into::into));
-    TestSpec::parse(words, workbench)
+    TestSpec::parse(args, workbench)
 }
 
 #[cfg(test)]

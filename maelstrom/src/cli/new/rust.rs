@@ -46,7 +46,7 @@ impl Source {
 
     /// Returns the `git = "..."` or `path = "..."` part of a dependency in `Cargo.toml`. `path` is the crate's
     /// directory within the repository, and is empty for the root crate.
-    fn dependency(&self, path: &str) -> String {
+    fn dependency_location(&self, path: &str) -> String {
         let (key, location) = match self {
             Source::Git(address) => ("git", address.clone()),
             Source::Clone(root) if path.is_empty() => ("path", root.display().to_string()),
@@ -73,8 +73,8 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
     let name = crate_name(directory);
     let fill_template = |text: &str| {
         text.replace("@NAME@", &name)
-            .replace("@GLOMERS@", &source.dependency(""))
-            .replace("@EDDY@", &source.dependency("maelstrom/bench"))
+            .replace("@GLOMERS@", &source.dependency_location(""))
+            .replace("@EDDY@", &source.dependency_location("maelstrom/bench"))
             .replace("@DOCUMENTATION@", &source.documentation_instructions())
     };
     let files = files! {
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn manifest_points_both_dependencies_at_the_source() {
+    fn both_dependencies_in_the_manifest_use_the_given_source() {
         let address = "https://example.com/glomers";
         for (source, key, expected_locations) in [
             (Source::Git(address.to_owned()), "git", [address; 2]),

@@ -38,11 +38,12 @@ pub(super) fn take_challenge_argument(
     let Some(name) = words.first() else {
         return Ok(None);
     };
-    let is_first = command.first_word == name.as_str();
-    if !is_first && config.workload.is_some() {
+    let is_directly_after_test = command.first_word == name.as_str();
+    if !is_directly_after_test && config.workload.is_some() {
         return Ok(None);
     }
-    let looks_like_challenge = is_first || name.starts_with(|c: char| c.is_ascii_digit());
+    let looks_like_challenge =
+        is_directly_after_test || name.starts_with(|c: char| c.is_ascii_digit());
     let mut suites = match Suite::named(name) {
         Ok(suites) => suites,
         // `--swarm` generates a random cluster, load and faults for each seed. It does not need a suite's options, so
@@ -85,12 +86,12 @@ pub(super) fn run(
     workbench: &Workbench,
 ) -> Result<u8> {
     let tasks = challenge.tasks(config, workbench).map_err(usage_error)?;
-    let request = RunPreferences {
+    let preferences = RunPreferences {
         benches: Vec::from_iter(bench),
         is_quiet: reporting.quiet,
         ..RunPreferences::default()
     };
-    let harness = Harness::choose(&tasks, request, workbench)?;
+    let harness = Harness::choose(&tasks, preferences, workbench)?;
     if let Some(problem) = harness.ineffective_options().first() {
         return Err(usage_error(format_args!("{problem}: leave it out")));
     }
@@ -122,7 +123,7 @@ pub(super) fn run(
             .iter()
             .for_each(|result| print(&seeds::format_seed_table(&result.runs)));
     }
-    let screen = ChallengeReport {
+    let report = ChallengeReport {
         challenge,
         config,
         reporting,
@@ -138,7 +139,7 @@ pub(super) fn run(
         .filter(|_| reporting.shrink);
     // Shrinking reduces a failed run to a minimal example and reports the same failure again. So if a run is about to
     // be shrunk, omit its details here.
-    screen.print(seed_to_shrink.is_none().then_some(detail_index));
+    report.print(seed_to_shrink.is_none().then_some(detail_index));
     let cases = junit::cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
     if let Some(seed) = seed_to_shrink.map(Seed) {
@@ -148,7 +149,7 @@ pub(super) fn run(
             reporting,
         )? {
             print("");
-            screen.print(Some(detail_index));
+            report.print(Some(detail_index));
         }
     } else if reporting.shrink && !results[detail_index].is_passing() {
         print("\nNOT SHRUNK: only an invalid or aborted run can be shrunk.");

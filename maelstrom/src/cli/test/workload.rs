@@ -50,7 +50,7 @@ pub(super) fn run(
         SupervisedHost::check_available()?;
     }
     let has_seeds = config.seeds.is_some();
-    let request = RunPreferences {
+    let preferences = RunPreferences {
         benches: Vec::from_iter(
             bench.or((!config.is_simulated() && !config.swarm).then_some(Bench::Eddy)),
         ),
@@ -67,7 +67,7 @@ pub(super) fn run(
             Purpose::Show(reporting.clone(), workbench.clone())
         },
     };
-    let harness = Harness::choose(&[task], request, workbench)?;
+    let harness = Harness::choose(&[task], preferences, workbench)?;
     // A *swarm* searches for a failure in many short random runs. If real time was chosen automatically for a swarm,
     // tell the user why. There is only one job, because there is only one task.
     if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {

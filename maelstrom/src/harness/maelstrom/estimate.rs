@@ -41,11 +41,14 @@ impl Estimate {
         });
         self.start_time.get_or_insert(now);
         self.expected_elapsed_s += run_s;
-        let left_s = remaining_s * slowdown;
-        if left_s < 55.0 {
-            format!("about {} s left", (left_s / 10.0).round().max(1.0) * 10.0)
+        let corrected_remaining_s = remaining_s * slowdown;
+        if corrected_remaining_s < 55.0 {
+            format!(
+                "about {} s left",
+                (corrected_remaining_s / 10.0).round().max(1.0) * 10.0
+            )
         } else {
-            format!("about {} min left", (left_s / 60.0).round())
+            format!("about {} min left", (corrected_remaining_s / 60.0).round())
         }
     }
 }

@@ -59,12 +59,12 @@ impl JobTracker {
 
     /// Returns the average fraction of a worker's slots that were in use during the last `WINDOW`. A slot runs one job
     /// at a time.
-    fn load(&self, index: usize) -> f64 {
+    fn utilization(&self, index: usize) -> f64 {
         let worker_jobs = self
             .recent_jobs
             .iter()
             .filter(|(_, worker, _)| *worker == index);
-        let busy_time: Duration = worker_jobs.map(|(.., time)| *time).sum();
+        let busy_time: Duration = worker_jobs.map(|(.., service_time)| *service_time).sum();
         let available_time = WINDOW.as_secs_f64() * self.workers[index].capacity.slots as f64;
         busy_time.as_secs_f64() / available_time
     }
@@ -92,8 +92,9 @@ impl Tracker for JobTracker {
             let units = invocation.value.get("units").and_then(Value::as_int);
             let units = u64::try_from(units.unwrap_or_default()).unwrap_or_default();
             self.workers[worker].completed_count += 1;
-            let time = self.workers[worker].capacity.service_time(units);
-            self.recent_jobs.push_back((completion.time, worker, time));
+            let service_time = self.workers[worker].capacity.service_time(units);
+            self.recent_jobs
+                .push_back((completion.time, worker, service_time));
         }
         self.drop_old_jobs(completion.time);
     }
@@ -101,7 +102,7 @@ impl Tracker for JobTracker {
     fn node_summary(&self, node: &str) -> Option<NodeSummary> {
         let index = self.index_of(node)?;
         let label = format!("{} waiting", self.workers[index].pending_count);
-        Some(NodeSummary::new(self.load(index).min(1.0), label))
+        Some(NodeSummary::new(self.utilization(index).min(1.0), label))
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
@@ -113,7 +114,7 @@ impl Tracker for JobTracker {
                 worker.completed_count.to_string(),
                 format!(
                     "{:.0} % of {}",
-                    100.0 * self.load(index),
+                    100.0 * self.utilization(index),
                     worker.capacity.slots
                 ),
             ])

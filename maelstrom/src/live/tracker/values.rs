@@ -42,10 +42,13 @@ impl Tracker for SetTracker {
         let read_values: BTreeSet<&Value> = read_values.iter().collect();
         let missing = self.acknowledged.iter();
         let missing = missing.filter(|(_, value)| !read_values.contains(value));
-        let missing: Vec<Duration> = missing.map(|(at, _)| *at).collect();
+        let ack_times_of_missing_values: Vec<Duration> = missing.map(|(at, _)| *at).collect();
         let is_overdue = |at: &&Duration| **at + OVERDUE_THRESHOLD < invocation.time;
-        let overdue_count = missing.iter().filter(is_overdue).count();
-        let total = (read_values.len() + missing.len()).max(1) as f64;
+        let overdue_count = ack_times_of_missing_values
+            .iter()
+            .filter(is_overdue)
+            .count();
+        let total = (read_values.len() + ack_times_of_missing_values.len()).max(1) as f64;
         let node_summary = NodeSummary {
             // The fraction of all known values that the node has.
             fill_fraction: read_values.len() as f64 / total,

@@ -44,14 +44,14 @@ pub(super) fn render(runs: &[ListedRun]) -> Markup {
 
 fn render_row(run: &ListedRun) -> Markup {
     let stored = &run.stored;
-    let cell = |metric: Metric| {
+    let format_metric = |metric: Metric| {
         stored
             .metric(&metric)
             .map(|value| format_metric_value(&metric, value))
     };
     // Show stable latencies, which are stored in the run's results. A value's *stable latency* is the time until every
     // read returns the value. Request latencies are not available, because this page does not load histories.
-    let stable_latency = cell(Metric::Median).zip(cell(Metric::Max));
+    let stable_latency = format_metric(Metric::Median).zip(format_metric(Metric::Max));
     let ok_percent = stored.metric(&Metric::Ok).map(|ok| rounded(100.0 * ok, 2));
     let seed = stored.record.as_ref().and_then(RunRecord::known_seed);
     html! {
@@ -71,7 +71,7 @@ fn render_row(run: &ListedRun) -> Markup {
             }
             td.n data-name="operations" { @if let Some(count) = stored.operations { (count) } }
             td.n data-name="ok %" { (ok_percent.unwrap_or_default()) }
-            td.n data-name="msgs/op" { (cell(Metric::MsgsPerOp).unwrap_or_default()) }
+            td.n data-name="msgs/op" { (format_metric(Metric::MsgsPerOp).unwrap_or_default()) }
             td.n data-name="stable ms" { @if let Some((median, max)) = stable_latency { (median) " / " (max) } }
         }
     }

@@ -26,7 +26,7 @@ pub(super) const STYLE: &str =
 /// The possible statuses of an attempt, best first. "Valid" means that the attempt solves its challenge. "Inconclusive"
 /// and "not solved" mean that the checker accepted the history, but that the attempt still does not count as a
 /// solution. For example, it may have exceeded a latency limit.
-const OUTCOMES: [&str; 8] = [
+const STATUSES: [&str; 8] = [
     "valid",
     "inconclusive",
     "not solved",
@@ -56,7 +56,7 @@ impl Test<'_> {
 }
 
 /// The outcome of a student's attempt at one test.
-struct BestAttempt<'a> {
+struct Attempt<'a> {
     /// The run that the report links to. It is a failing run if there is one.
     run: &'a ListedRun,
     status: &'static str,
@@ -66,11 +66,11 @@ struct BestAttempt<'a> {
     run_count: usize,
 }
 
-impl<'a> BestAttempt<'a> {
-    fn from_run(run: &'a ListedRun) -> BestAttempt<'a> {
+impl<'a> Attempt<'a> {
+    fn from_run(run: &'a ListedRun) -> Attempt<'a> {
         // For a valid run, `cause` returns a bug that the checker's verdict does not reflect, if there is one.
         let has_bug = run.stored.status() == "valid" && run.stored.cause().is_some();
-        BestAttempt {
+        Attempt {
             run,
             status: if has_bug {
                 "not solved"
@@ -83,7 +83,7 @@ impl<'a> BestAttempt<'a> {
     }
 
     /// Assesses the runs of one build. `runs` must be sorted newest first.
-    fn from_runs(runs: &[&'a ListedRun], suite: &Suite) -> BestAttempt<'a> {
+    fn from_runs(runs: &[&'a ListedRun], suite: &Suite) -> Attempt<'a> {
         let (finished_runs, results): (Vec<&ListedRun>, Vec<_>) = runs
             .iter()
             .filter_map(|run| Some((*run, run.stored.result.clone()?)))
@@ -92,22 +92,22 @@ impl<'a> BestAttempt<'a> {
         let representative = finished_runs
             .get(result.failing_run_index().unwrap_or(0))
             .unwrap_or(&runs[0]);
-        let mut best = BestAttempt::from_run(representative);
-        best.run_count = runs.len();
+        let mut attempt = Attempt::from_run(representative);
+        attempt.run_count = runs.len();
         let assessment = result.assessment();
         if let Some(reason) = assessment
             .reason()
             .filter(|_| representative.stored.status() == "valid")
         {
-            (best.status, best.cause) = (assessment.name(), Some(reason.to_owned()));
+            (attempt.status, attempt.cause) = (assessment.name(), Some(reason.to_owned()));
         }
-        best
+        attempt
     }
 
     /// Returns the attempt's rank by status. Lower is better.
     fn rank(&self) -> usize {
-        let outcome = OUTCOMES.iter().position(|outcome| *outcome == self.status);
-        outcome.unwrap_or(OUTCOMES.len())
+        let position = STATUSES.iter().position(|status| *status == self.status);
+        position.unwrap_or(STATUSES.len())
     }
 
     fn to_markup(&self) -> Markup {
@@ -120,38 +120,36 @@ impl<'a> BestAttempt<'a> {
 }
 
 /// The best attempt of each student at each test.
-type Attempts<'a> = BTreeMap<(&'a str, Test<'a>), BestAttempt<'a>>;
+type BestAttempts<'a> = BTreeMap<(&'a str, Test<'a>), Attempt<'a>>;
 
 /// Finds the best attempts among `runs`, which must be sorted newest first. The newest attempt wins a tie.
-fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attempts<'a> {
+fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> BestAttempts<'a> {
     // Group the runs by student, test and build. Runs of unofficial tests are not grouped.
-    let mut builds: Vec<((&str, Test<'_>), Vec<&ListedRun>)> = Vec::new();
+    let mut run_groups: Vec<((&str, Test<'_>), Vec<&ListedRun>)> = Vec::new();
     for run in runs {
         let student = run.label().unwrap_or(&run.stored.program);
         for test in attempted_tests(run, tests) {
-            let same_build = builds
+            let same_build = run_groups
                 .iter_mut()
                 .find(|(key, runs)| *key == (student, test) && is_same_build(run, runs[0]));
             match (same_build, test) {
                 (Some((_, runs)), Test::Official(..)) => runs.push(run),
-                _ => builds.push(((student, test), vec![run])),
+                _ => run_groups.push(((student, test), vec![run])),
             }
         }
     }
-    let mut attempts = Attempts::new();
-    for (key, runs) in builds {
+    let mut attempts = BestAttempts::new();
+    for (key, runs) in run_groups {
         let attempt = match key.1 {
-            Test::Official(test_index, _) => {
-                BestAttempt::from_runs(&runs, &tests[test_index].suite)
-            }
-            Test::Unofficial(_) => BestAttempt::from_run(runs[0]),
+            Test::Official(test_index, _) => Attempt::from_runs(&runs, &tests[test_index].suite),
+            Test::Unofficial(_) => Attempt::from_run(runs[0]),
         };
         let newer_attempt = attempts.remove(&key);
         let run_count = attempt.run_count + newer_attempt.as_ref().map_or(0, |best| best.run_count);
         let best = newer_attempt
             .filter(|best| best.rank() <= attempt.rank())
             .unwrap_or(attempt);
-        attempts.insert(key, BestAttempt { run_count, ..best });
+        attempts.insert(key, Attempt { run_count, ..best });
     }
     attempts
 }
@@ -188,7 +186,7 @@ fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
 
 /// Renders a table with one row per student and one column per official test. A second table lists the unofficial runs.
 pub(super) fn render(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
-    let (official_attempts, unofficial_attempts): (Attempts<'_>, Attempts<'_>) =
+    let (official_attempts, unofficial_attempts): (BestAttempts<'_>, BestAttempts<'_>) =
         best_attempts(runs, tests)
             .into_iter()
             .partition(|((_, test), _)| matches!(test, Test::Official(..)));
@@ -203,7 +201,7 @@ pub(super) fn render(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
         let cell = |test: &Test<'_>| {
             official_attempts
                 .get(&(student, *test))
-                .map(BestAttempt::to_markup)
+                .map(Attempt::to_markup)
                 .unwrap_or_default()
         };
         official_table.push(
@@ -306,7 +304,7 @@ mod tests {
             conditions: Conditions::of(&record("", 25)).unwrap(),
         });
         // The option `--schedule` makes a run unofficial.
-        let scheduled_record = RunRecord {
+        let record_with_schedule = RunRecord {
             command: Some("eddy test --schedule heal.jsonl".to_owned()),
             ..record("Cy", 25)
         };
@@ -333,7 +331,7 @@ mod tests {
             valid_run(record("Ann", 1), 0.0),
             valid_run(record("Bob", 25), 50.0),
             valid_run(record("Bob", 25), 24.0),
-            valid_run(scheduled_record, 1.0),
+            valid_run(record_with_schedule, 1.0),
             split_brain,
         ];
         let csv = to_csv(&runs, &tests);

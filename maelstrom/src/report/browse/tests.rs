@@ -4,7 +4,7 @@ use super::*;
 
 /// Creates a store with four runs, and the website that serves it. From oldest to newest, the runs have the statuses
 /// `valid`, `unknown`, `aborted` and `died`. A run has *died* if it stopped without writing a result.
-fn create_browser() -> (tempfile::TempDir, Browser) {
+fn create_store_and_browser() -> (tempfile::TempDir, Browser) {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path().join("store");
     let write = |name: &str, text: &str| {
@@ -51,14 +51,14 @@ fn get(browser: &Browser, target: &str) -> (u16, String) {
 
 #[test]
 fn runs_are_listed_newest_first_with_their_verdicts() {
-    let (_directory, browser) = create_browser();
+    let (_directory, browser) = create_store_and_browser();
     let (status, page) = get(&browser, "/");
     assert_eq!(status, 200);
-    let names = ["died", "aborted", "unknown", "valid"];
-    let names = names.map(|name| format!("{name}</span>"));
-    let positions: Vec<_> = names
+    let statuses = ["died", "aborted", "unknown", "valid"];
+    let fragments = statuses.map(|status| format!("{status}</span>"));
+    let positions: Vec<_> = fragments
         .iter()
-        .map(|name| page.find(name.as_str()).unwrap())
+        .map(|fragment| page.find(fragment.as_str()).unwrap())
         .collect();
     assert!(positions.is_sorted(), "{page}");
     assert!(page.contains("2025-01-04 00:00:00"), "{page}");
@@ -67,7 +67,7 @@ fn runs_are_listed_newest_first_with_their_verdicts() {
 
 #[test]
 fn maelstrom_run_is_shown_with_its_plots_and_verdict() {
-    let (_directory, browser) = create_browser();
+    let (_directory, browser) = create_store_and_browser();
     let run = browser.root.join("echo/20250102T000000+0000");
     fs::write(run.join("rate.png"), [0x89, b'P']).unwrap();
     let (_, page) = get(&browser, "/echo/20250102T000000+0000/");
@@ -80,7 +80,7 @@ fn maelstrom_run_is_shown_with_its_plots_and_verdict() {
 
 #[test]
 fn compare_page_accepts_only_stored_runs() {
-    let (_directory, browser) = create_browser();
+    let (_directory, browser) = create_store_and_browser();
     let query = "/compare?a=echo%2F20250101T000000%2B0000&b=echo/20250102T000000%2B0000";
     let (status, page) = get(&browser, query);
     assert_eq!(status, 200);
@@ -96,7 +96,7 @@ fn compare_page_accepts_only_stored_runs() {
 
 #[test]
 fn unfinished_run_is_not_cached() {
-    let (directory, browser) = create_browser();
+    let (directory, browser) = create_store_and_browser();
     let run = directory.path().join("store/g-set/20250104T000000+0000");
     assert!(get(&browser, "/").1.contains("died</span>"));
     fs::write(run.join("results.edn"), "{:valid? false}").unwrap();
@@ -106,7 +106,7 @@ fn unfinished_run_is_not_cached() {
 
 #[test]
 fn directory_is_served_as_index_page_or_listing() {
-    let (_directory, browser) = create_browser();
+    let (_directory, browser) = create_store_and_browser();
     assert_eq!(get(&browser, "/g-set/latest/").1, "the index");
     let response = respond(&browser, "/g-set/latest");
     assert_eq!(response.status(), 301);
@@ -120,7 +120,7 @@ fn directory_is_served_as_index_page_or_listing() {
 
 #[test]
 fn paths_outside_the_store_are_refused() {
-    let (_directory, browser) = create_browser();
+    let (_directory, browser) = create_store_and_browser();
     for target in [
         "/../secret.txt",
         "/%2e%2e/secret.txt",

@@ -10,7 +10,7 @@ use eddy_judge::notation::history;
 /// checks the history and writes the results.
 fn create_run(
     temp_dir: &std::path::Path,
-    text: &str,
+    history_text: &str,
     rate: f64,
     has_results: bool,
 ) -> RunDirectory {
@@ -22,7 +22,7 @@ fn create_run(
     let mut directory = RunDirectory::at(temp_dir).unwrap();
     let record = RunRecord::new("g-set", &settings, Seed(7));
     directory.begin(&record).unwrap();
-    let history = history(text);
+    let history = history(history_text);
     assert_eq!(directory.write_history(&history), [""; 0]);
     if has_results {
         let results = check::check(&history, &GSet, &settings, None);
@@ -129,7 +129,7 @@ fn each_run_is_compared_with_the_first() {
 }
 
 #[test]
-fn options_for_other_workloads_are_ignored() {
+fn option_that_does_not_apply_to_the_workload_is_ignored() {
     let temp_dir = tempfile::tempdir().unwrap();
     let text = "0 invoke add 1\n0 ok add 1";
     let eddy = create_run(&temp_dir.path().join("eddy"), text, 5.0, false);
@@ -150,7 +150,7 @@ fn options_for_other_workloads_are_ignored() {
 }
 
 #[test]
-fn truncation_keeps_path_suffix_and_sentence_prefix() {
+fn truncation_keeps_the_end_of_a_path_but_the_start_of_a_sentence() {
     let path = "x".repeat(100) + "/latest";
     assert!(
         truncate_cell(&path, 60).ends_with("/latest") && truncate_cell(&path, 60).starts_with('…')

@@ -78,12 +78,12 @@ pub(super) fn render_table(history: &History) -> Markup {
 }
 
 fn render_row((f, outcome, _): &GroupKey, group: &Group<'_>) -> Markup {
-    let name = outcome.map_or("never ended", Kind::name);
+    let outcome_name = outcome.map_or("never ended", Kind::name);
     let class = outcome.unwrap_or(Kind::Info).name();
     html! {
         tr {
             td { (f) }
-            td { span class={ "verdict " (class) } { (name) } }
+            td { span class={ "verdict " (class) } { (outcome_name) } }
             td.n { (group.invocations.len()) }
             td {
                 @for (index, invocation) in group.invocations.iter().take(MAX_LISTED_OPERATIONS).enumerate() {

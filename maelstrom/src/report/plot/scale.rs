@@ -41,7 +41,7 @@ impl Scale {
 
     /// Creates a scale from 0 to a round number above `max_value`.
     pub fn linear_above(max_value: f64) -> Scale {
-        let step = round_step(max_value.max(1e-3) / TARGET_TICK_COUNT);
+        let step = round_step_up(max_value.max(1e-3) / TARGET_TICK_COUNT);
         Scale::linear((max_value.max(1e-3) / step).floor() * step + step)
     }
 
@@ -52,7 +52,7 @@ impl Scale {
         if min_value >= 0.0 {
             return Scale::linear(to);
         }
-        let step = round_step((to - min_value) / TARGET_TICK_COUNT);
+        let step = round_step_up((to - min_value) / TARGET_TICK_COUNT);
         Scale::Linear((min_value / step).floor() * step, to)
     }
 
@@ -98,7 +98,7 @@ impl Scale {
     pub fn ticks(self) -> Vec<Tick> {
         match self {
             Scale::Linear(from, to) => {
-                let step = round_step((to - from) / TARGET_TICK_COUNT);
+                let step = round_step_up((to - from) / TARGET_TICK_COUNT);
                 let count = ((to - from) / step + 1e-6) as usize;
                 let first = (from / step - 1e-6).ceil() * step;
                 (0..=count)
@@ -134,7 +134,7 @@ fn decade_ticks(power: i32, last_power: i32) -> impl Iterator<Item = Tick> {
 }
 
 /// Rounds `step` up to 1, 2 or 5 times a power of ten.
-fn round_step(step: f64) -> f64 {
+fn round_step_up(step: f64) -> f64 {
     let power = 10f64.powf(step.log10().floor());
     let steps = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * power);
     let fits = |candidate: &f64| *candidate >= step * (1.0 - 1e-9);

@@ -40,33 +40,33 @@ const FINAL_TRIALS: u64 = 5;
 const CONFIDENCE: f64 = 0.95;
 
 /// The default for `--shrink-for`, the time limit of the search, in seconds.
-const DEFAULT_TIME_LIMIT_SECS: u64 = 300;
+const DEFAULT_SEARCH_TIME_LIMIT_SECS: u64 = 300;
 
 /// Searches for the smallest test that fails in the same way as `original_run`, and prints the outcome. `spec` and
 /// `seed` are the test and the seed of the original run. If a smaller test was found, returns its last failed run.
 pub fn shrink_real_time(
     spec: &TestSpec,
     seed: Seed,
-    finished: &FinishedRun,
-    time_limit_s: Option<u64>,
+    original_run: &FinishedRun,
+    search_time_limit_secs: Option<u64>,
     workbench: &Workbench,
 ) -> Option<FinishedRun> {
-    let seconds = time_limit_s.unwrap_or(DEFAULT_TIME_LIMIT_SECS);
+    let seconds = search_time_limit_secs.unwrap_or(DEFAULT_SEARCH_TIME_LIMIT_SECS);
     // Cap the limit, so that adding it to the current time cannot overflow.
     let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
     let mut search = Search {
-        target_failures: finished.results.failures(),
-        faults: explaining_faults(finished),
+        original_failures: original_run.results.failures(),
+        original_faults: faults_cited_as_causes(original_run),
         seed,
         deadline,
-        run_duration: finished.history.end(),
+        run_duration: original_run.history.end(),
         is_interrupted: false,
-        runs: 0,
+        total_runs: 0,
     };
     print_progress(&format!(
         "looking for the smallest test that fails with {}, for {seconds} s (--shrink-for): a smaller test must fail \
          in {REQUIRED_FAILURES} of {TRIALS} runs",
-        Vec::from_iter(search.target_failures.iter().cloned()).join(", "),
+        Vec::from_iter(search.original_failures.iter().cloned()).join(", "),
     ));
     // The candidates that failed often enough, from largest to smallest.
     let mut kept_candidates: Vec<Candidate> = Vec::new();
@@ -104,7 +104,7 @@ pub fn shrink_real_time(
             trials.last_failure.or(candidate.trials.last_failure)
         }
         None => {
-            search.run_duration = finished.history.end();
+            search.run_duration = original_run.history.end();
             let trials = search.run_confirmation_trials(spec);
             print(&format!("\n{}", search.outcome_message(&trials, false)));
             None
@@ -137,26 +137,26 @@ fn confirm_smallest<T>(
 }
 
 /// Returns the kinds of fault, such as `partition`, that the explanation of a failed run cites as causes.
-fn explaining_faults(finished: &FinishedRun) -> BTreeSet<String> {
-    let explanation = finished.results.diagnosis();
+fn faults_cited_as_causes(run: &FinishedRun) -> BTreeSet<String> {
+    let explanation = run.results.diagnosis();
     explanation.map_or_else(BTreeSet::new, |explanation| {
-        explanation.faults(&finished.history)
+        explanation.faults(&run.history)
     })
 }
 
 /// The state of the search for the smallest test.
 struct Search {
     /// The kinds of failure in the original run.
-    target_failures: BTreeSet<String>,
+    original_failures: BTreeSet<String>,
     /// The kinds of fault that caused the original failure. A failure that is caused by another kind of fault does not
     /// count as a reproduction.
-    faults: BTreeSet<String>,
+    original_faults: BTreeSet<String>,
     seed: Seed,
     deadline: Instant,
     /// Roughly how long one run of the smallest test so far takes.
     run_duration: Duration,
     is_interrupted: bool,
-    runs: u64,
+    total_runs: u64,
 }
 
 /// The results of running one test several times.
@@ -222,9 +222,9 @@ impl Search {
     }
 
     /// Returns a line with the outcome of the search and the confidence bound on the failure rate.
-    fn outcome_message(&self, trials: &Trials, is_smaller: bool) -> String {
-        let runs = counted(self.runs as usize, "run");
-        let mut outcome = match (is_smaller, self.runs) {
+    fn outcome_message(&self, trials: &Trials, found_smaller_test: bool) -> String {
+        let runs = counted(self.total_runs as usize, "run");
+        let mut outcome = match (found_smaller_test, self.total_runs) {
             (true, _) => format!("SHRUNK in {runs}."),
             (false, 0) => format!(
                 "NOT SHRUNK: there was no time to try smaller tests, since a run takes {:.0} s; allow more \
@@ -237,7 +237,7 @@ impl Search {
             outcome += " The search was interrupted.";
         }
         let Trials { count, failed, .. } = trials;
-        if *count == 0 && is_smaller {
+        if *count == 0 && found_smaller_test {
             outcome += " There was no time to confirm the smallest test with other seeds.";
         } else if *count > 0 && *failed == 0 {
             outcome += &format!(
@@ -248,7 +248,7 @@ impl Search {
             outcome += &format!(
                 " The {}test failed {failed} of {count} times; with {:.0} % confidence it fails in at least \
                  {:.0} % of runs",
-                if is_smaller { "smallest " } else { "" },
+                if found_smaller_test { "smallest " } else { "" },
                 100.0 * CONFIDENCE,
                 100.0 * lower_bound(*failed, *count, 1.0 - CONFIDENCE)
             );
@@ -257,7 +257,7 @@ impl Search {
     }
 
     fn run_trial(&mut self, spec: &TestSpec, seed_offset: u64, trials: &mut Trials) {
-        self.runs += 1;
+        self.total_runs += 1;
         trials.count += 1;
         let seed = Seed(self.seed.0.wrapping_add(seed_offset));
         let start_time = Instant::now();
@@ -271,8 +271,14 @@ impl Search {
         };
         trials.longest_duration = trials.longest_duration.max(start_time.elapsed());
         self.is_interrupted |= finished.is_interrupted;
-        let (failures, faults) = (finished.results.failures(), explaining_faults(&finished));
-        if is_same_failure([&failures, &self.target_failures], [&faults, &self.faults]) {
+        let (failures, faults) = (
+            finished.results.failures(),
+            faults_cited_as_causes(&finished),
+        );
+        if is_same_failure(
+            [&failures, &self.original_failures],
+            [&faults, &self.original_faults],
+        ) {
             trials.failed += 1;
             trials.last_failure = Some(finished);
         }
@@ -375,16 +381,16 @@ mod tests {
     #[test]
     fn unreproducible_candidate_is_discarded() {
         // Each candidate is represented by the number of its reruns that fail. The smallest candidate is last.
-        let fresh_runs = |&failed: &u64| Trials {
+        let rerun = |&failed: &u64| Trials {
             count: FINAL_TRIALS,
             failed,
             ..Trials::default()
         };
-        let confirmed_failures =
-            |failures: Vec<u64>| confirm_smallest(failures, fresh_runs).map(|(failed, _)| failed);
-        assert_eq!(confirmed_failures(vec![5, 3, 0, 0]), Some(3));
-        assert_eq!(confirmed_failures(vec![5, 1]), Some(1));
-        assert_eq!(confirmed_failures(vec![0, 0]), None);
+        let chosen_candidate =
+            |candidates: Vec<u64>| confirm_smallest(candidates, rerun).map(|(failed, _)| failed);
+        assert_eq!(chosen_candidate(vec![5, 3, 0, 0]), Some(3));
+        assert_eq!(chosen_candidate(vec![5, 1]), Some(1));
+        assert_eq!(chosen_candidate(vec![0, 0]), None);
     }
 
     #[test]

@@ -29,25 +29,26 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     if interrupts.arrived() {
         return Ok(false);
     }
-    let budget = shrink_budget().map_err(usage_error)?;
-    if budget == 0 {
+    let replay_budget = shrink_budget().map_err(usage_error)?;
+    if replay_budget == 0 {
         print("\nNOT SHRUNK: EDDY_SHRINK is 0.");
         return Ok(false);
     }
     let start_time = Instant::now();
-    let limit = reporting.shrink_for.map(Duration::from_secs);
-    let is_timed_out = Cell::new(false);
+    let time_limit = reporting.shrink_for.map(Duration::from_secs);
+    let has_timed_out = Cell::new(false);
     let original_size = Cell::new(None);
     if !reporting.quiet {
         print_progress(&format!("replaying seed {seed} with parts left out"));
     }
     let spinner = progress::counter("runs", reporting.quiet);
     let initial = initial_reduction(spec);
-    let shrunk = shrink_replays(budget, initial.clone(), &|reduction| {
+    let shrunk = shrink_replays(replay_budget, initial.clone(), &|reduction| {
         // The first replay measures the original run, so the time limit applies only to later replays.
-        if original_size.get().is_some() && limit.is_some_and(|limit| start_time.elapsed() > limit)
+        if original_size.get().is_some()
+            && time_limit.is_some_and(|limit| start_time.elapsed() > limit)
         {
-            is_timed_out.set(true);
+            has_timed_out.set(true);
             return Err(Interrupted.into());
         }
         let run = spec.reduced(reduction).simulate(seed)?;
@@ -73,7 +74,7 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
         ));
         return Ok(false);
     }
-    let timeout_note = if is_timed_out.get() {
+    let timeout_note = if has_timed_out.get() {
         " --shrink-for ended the search early, so another search may find a smaller run."
     } else {
         ""

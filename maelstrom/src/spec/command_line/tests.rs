@@ -85,13 +85,13 @@ prop_compose! {
 
 prop_compose! {
     fn config()(
-        first in load_and_cluster(),
-        second in faults_and_seeds(),
+        load_config in load_and_cluster(),
+        fault_config in faults_and_seeds(),
         bin in tricky_argument(),
         label in maybe(tricky_argument()),
         node_args in prop::collection::vec(tricky_argument(), 0..3),
     ) -> TestConfig {
-        TestConfig { bin: Some(bin.into()), label, node_args, ..first.layered_over(second) }
+        TestConfig { bin: Some(bin.into()), label, node_args, ..load_config.layered_over(fault_config) }
     }
 }
 
@@ -112,11 +112,11 @@ proptest! {
     }
 
     #[test]
-    fn layering_configs_is_equivalent_to_appending_options(base in config(), top in config()) {
+    fn layering_configs_is_equivalent_to_appending_options(base in config(), overrides in config()) {
         let without_conflicts = |config| TestConfig { seeds: None, node_args: Vec::new(), ..config };
-        let (base, top) = (without_conflicts(base), without_conflicts(top));
-        let appended = format!("{} {}", base.to_shell(), top.to_shell());
-        prop_assert_eq!(top.layered_over(base), parse(&appended));
+        let (base, overrides) = (without_conflicts(base), without_conflicts(overrides));
+        let appended = format!("{} {}", base.to_shell(), overrides.to_shell());
+        prop_assert_eq!(overrides.layered_over(base), parse(&appended));
     }
 
     #[test]
@@ -156,12 +156,12 @@ fn replay_command_omits_defaults() {
 
 #[test]
 fn display_name_is_eddy_or_the_custom_binary_path() {
-    for (path, program) in [
+    for (path, expected) in [
         ("target/debug/bank", "target/debug/bank"),
         ("/usr/bin/eddy", "eddy"),
         ("./my bank", "'./my bank'"),
         ("", "eddy"),
     ] {
-        assert_eq!(display_name_for(path), program);
+        assert_eq!(display_name_for(path), expected);
     }
 }

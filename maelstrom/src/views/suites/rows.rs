@@ -38,7 +38,7 @@ impl RowPrinter {
         }
         let mut text = String::new();
         while let Some(result) = self.pending_results.remove(&self.printed_count) {
-            text += &self.next_row(&result);
+            text += &self.format_next_row(&result);
             self.printed_count += 1;
         }
         text
@@ -46,16 +46,19 @@ impl RowPrinter {
 
     /// Formats the next row, and any notes that appear below it. The first row for each program is preceded by a
     /// header.
-    fn next_row(&self, result: &SuiteResult) -> String {
+    fn format_next_row(&self, result: &SuiteResult) -> String {
         let is_same_program = |other: &&SuiteResult| other.suite.bin == result.suite.bin;
-        let group: Vec<&SuiteResult> = self.planned_suites.iter().filter(is_same_program).collect();
-        let columns = Columns::fit_to_line(&group, &self.planned_suites);
+        let program_suites: Vec<&SuiteResult> =
+            self.planned_suites.iter().filter(is_same_program).collect();
+        let columns = Columns::fit_to_line(&program_suites, &self.planned_suites);
         let mut table = columns
             .table(&[result])
-            .with_widths(estimate_widths(&columns, &group));
+            .with_widths(estimate_widths(&columns, &program_suites));
         // If some operations did not succeed and the table has no column for that metric, report it in a note.
-        let ok = result.worst(&Metric::Ok);
-        if ok.is_some_and(|ok| ok < 1.0) && !columns.metrics.contains(&Metric::Ok) {
+        let ok_fraction = result.worst(&Metric::Ok);
+        if ok_fraction.is_some_and(|fraction| fraction < 1.0)
+            && !columns.metrics.contains(&Metric::Ok)
+        {
             let (name, value) = (Metric::Ok.name(), metric_cell(result, &Metric::Ok));
             table.push_note(&format!("{name} is {value}"));
         }
@@ -70,9 +73,9 @@ impl RowPrinter {
 }
 
 /// Estimates the width of each column before the values are known.
-fn estimate_widths(columns: &Columns, group: &[&SuiteResult]) -> Vec<usize> {
+fn estimate_widths(columns: &Columns, program_suites: &[&SuiteResult]) -> Vec<usize> {
     let mut widths = Vec::new();
-    for result in group {
+    for result in program_suites {
         let cells = columns.cells(result);
         widths.resize(cells.len(), 0);
         for (width, cell) in widths.iter_mut().zip(cells) {
@@ -96,10 +99,10 @@ mod tests {
 
     #[test]
     fn out_of_order_results_are_printed_in_order_and_aligned() {
-        let latencies = [("msgs_per_op", 0.44), ("median", 755.0), ("max", 1490.0)];
+        let metrics = [("msgs_per_op", 0.44), ("median", 755.0), ("max", 1490.0)];
         let results = [
             SuiteResult::example("3a", &[&[("msgs_per_op", 0.0), ("ok", 1.0)]]),
-            SuiteResult::example("3e", &[&[&latencies[..], &[("ok", 1.0)]].concat()]),
+            SuiteResult::example("3e", &[&[&metrics[..], &[("ok", 1.0)]].concat()]),
             SuiteResult::example("1", &[&[("ok", 0.5)]]),
         ];
         let empty_result =

@@ -53,10 +53,13 @@ impl Binary {
         // The section `.eh_frame_hdr` is an index of the unwind information in `.eh_frame`. The index normally starts
         // with these bytes: the version (1), and three one-byte encoding codes. The codes say that addresses and counts
         // are stored as 32-bit integers.
-        const INDEX_FORMAT: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
+        const EXPECTED_INDEX_PREFIX: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
         let (index_address, index) = self.section(".eh_frame_hdr")?;
         // Skip the next 8 bytes, which hold the address of `.eh_frame` and the number of table entries.
-        let table = index.strip_prefix(&INDEX_FORMAT)?.get(8..)?.to_vec();
+        let table = index
+            .strip_prefix(&EXPECTED_INDEX_PREFIX)?
+            .get(8..)?
+            .to_vec();
         let (frames_address, frames) = self.section(".eh_frame")?;
         // A table entry holds two addresses relative to the index: the function's start, and the function's frame
         // description entry (FDE).

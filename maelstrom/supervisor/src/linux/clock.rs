@@ -50,10 +50,10 @@ pub enum Deadline {
 }
 
 impl Deadline {
-    /// Returns a deadline that is reached when a clock shows `reading`. `id` is a Linux clock ID, such as
+    /// Returns a deadline that is reached when a clock shows `reading`. `clock_id` is a Linux clock ID, such as
     /// `CLOCK_REALTIME`.
-    pub fn on_clock(id: i32, reading: Duration) -> Deadline {
-        if is_wall_clock(id) {
+    pub fn on_clock(clock_id: i32, reading: Duration) -> Deadline {
+        if is_wall_clock(clock_id) {
             Deadline::Wall(reading)
         } else {
             Deadline::Virtual(reading.saturating_sub(MONOTONIC_ORIGIN))
@@ -99,10 +99,10 @@ impl Clock {
         self.memory.store(READS_LEFT_OFFSET, MAX_UNTRACED_READS);
     }
 
-    /// Sets the skew of the wall clock to `offset_ms` milliseconds.
-    pub fn set_offset(&mut self, offset_ms: i64) {
-        let magnitude = Duration::from_millis(offset_ms.unsigned_abs());
-        let origin = if offset_ms < 0 {
+    /// Sets the skew of the wall clock to `skew_ms` milliseconds.
+    pub fn set_offset(&mut self, skew_ms: i64) {
+        let magnitude = Duration::from_millis(skew_ms.unsigned_abs());
+        let origin = if skew_ms < 0 {
             WALL_CLOCK_ORIGIN.saturating_sub(magnitude)
         } else {
             WALL_CLOCK_ORIGIN + magnitude
@@ -114,9 +114,9 @@ impl Clock {
         }
     }
 
-    /// Reads the clock `id` and advances it by one tick, just as a read by the guest itself does.
-    pub fn read(&self, id: i32) -> Duration {
-        let offset = if is_wall_clock(id) {
+    /// Reads the clock `clock_id` and advances it by one tick, just as a read by the guest itself does.
+    pub fn read(&self, clock_id: i32) -> Duration {
+        let offset = if is_wall_clock(clock_id) {
             WALL_CLOCK_SHM_OFFSET
         } else {
             MONOTONIC_CLOCK_SHM_OFFSET
@@ -170,10 +170,10 @@ impl Clock {
     }
 }
 
-fn is_wall_clock(id: i32) -> bool {
+fn is_wall_clock(clock_id: i32) -> bool {
     use libc::{CLOCK_REALTIME, CLOCK_REALTIME_ALARM, CLOCK_REALTIME_COARSE, CLOCK_TAI};
     matches!(
-        id,
+        clock_id,
         CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_REALTIME_ALARM | CLOCK_TAI
     )
 }

@@ -42,7 +42,7 @@ impl Guest {
         let stack = injector.saved_registers.stack_pointer();
         let path_address = stack - 256;
         tracee.write(path_address, path.as_bytes())?;
-        let file = injector
+        let fd = injector
             .call(
                 Sysno::openat,
                 &[libc::AT_FDCWD as u64, path_address, libc::O_RDWR as u64],
@@ -55,17 +55,17 @@ impl Guest {
         injector
             .call(
                 Sysno::mmap,
-                &[SHARED_ADDRESS, size, protection, flags, file, 0],
+                &[SHARED_ADDRESS, size, protection, flags, fd, 0],
             )?
             .map_err(system_error("map its clock into the program"))?;
-        injector.call(Sysno::close, &[file])??;
+        injector.call(Sysno::close, &[fd])??;
         injector.finish()?;
 
         // Walk the auxiliary vector. Replace the kernel's random bytes with seeded ones, hide the CPU features that
         // cannot be simulated, and redirect the vDSO.
-        let mut entry = auxiliary_vector_address(tracee, stack)?;
+        let mut entry_address = auxiliary_vector_address(tracee, stack)?;
         loop {
-            let [key, value] = tracee.read_words(entry)?;
+            let [key, value] = tracee.read_words(entry_address)?;
             match key {
                 libc::AT_NULL => return Ok(()),
                 libc::AT_RANDOM => tracee.write_words(
@@ -73,12 +73,12 @@ impl Guest {
                     [self.entropy_rng.next_u64(), self.entropy_rng.next_u64()],
                 )?,
                 libc::AT_HWCAP2 => {
-                    tracee.write_words(entry, [key, value & !arch::HIDDEN_HWCAP2])?
+                    tracee.write_words(entry_address, [key, value & !arch::HIDDEN_HWCAP2])?
                 }
                 libc::AT_SYSINFO_EHDR => redirect_vdso(tracee, value)?,
                 _ => {}
             }
-            entry += 16;
+            entry_address += 16;
         }
     }
 
@@ -86,8 +86,8 @@ impl Guest {
     /// counter. Child processes inherit both settings.
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
-        let trap_counter_arguments = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
-        let trap_result = injector.call(Sysno::prctl, &trap_counter_arguments)?;
+        let prctl_arguments = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
+        let trap_result = injector.call(Sysno::prctl, &prctl_arguments)?;
         // On aarch64, only recent kernels can trap reads of the counter, so ignore a failure on that architecture.
         if arch::CAN_ALWAYS_TRAP_COUNTER {
             trap_result.map_err(denied_error("prctl(PR_SET_TSC)"))?;
@@ -113,10 +113,10 @@ impl Guest {
         let Some(replacement) = arch::RANDOM_FUNCTION.filter(|_| is_file) else {
             return Ok(Outcome::PROCEED);
         };
-        let link = format!("/proc/{}/fd/{}", tracee.0, fd as i32);
-        let function_offset = std::fs::read_link(&link)
+        let fd_path = format!("/proc/{}/fd/{}", tracee.0, fd as i32);
+        let function_offset = std::fs::read_link(&fd_path)
             .is_ok_and(|path| path.to_string_lossy().contains("/libstdc++"))
-            .then(|| file_offset(&link, RANDOM_DEVICE_SYMBOL))
+            .then(|| file_offset(&fd_path, RANDOM_DEVICE_SYMBOL))
             .flatten()
             .filter(|function_offset| {
                 (offset..offset.saturating_add(length)).contains(function_offset)

@@ -4,7 +4,7 @@
 //! A guest never sees the kernel's real process and thread IDs. It sees *virtual IDs*, which are derived from the seed.
 //!
 //! If a guest keeps running or printing without ever becoming idle, the supervisor *suspends* it: the guest does not
-//! run again until some virtual time has passed.
+//! run again until some virtual time has passed or new input arrives.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -176,9 +176,9 @@ impl Guest {
             // Reseed the random number generators whenever virtual time advances. The amount of randomness that a guest
             // consumes during startup can vary, for example if a build cache on disk is cold. Reseeding keeps such a
             // difference from affecting the rest of the run.
-            let key = self.seed ^ (now.as_nanos() as u64).wrapping_mul(0xd134_2543_de82_ef95);
-            self.entropy_rng = Xoshiro256PlusPlus::seed_from_u64(key);
-            self.scheduler_rng = Xoshiro256PlusPlus::seed_from_u64(!key);
+            let new_seed = self.seed ^ (now.as_nanos() as u64).wrapping_mul(0xd134_2543_de82_ef95);
+            self.entropy_rng = Xoshiro256PlusPlus::seed_from_u64(new_seed);
+            self.scheduler_rng = Xoshiro256PlusPlus::seed_from_u64(!new_seed);
         }
         self.clock.advance(now);
         // The watchdog aborts a guest that computes for too long at one instant of virtual time.

@@ -108,7 +108,7 @@ impl Guest {
         let stop = if self.threads_of(process).len() == 1 {
             self.next_stop(tracee)?
         } else {
-            self.await_threaded_exec(process, tracee)?
+            self.wait_for_multithreaded_exec(process, tracee)?
         };
         if stop != Stop::Exec {
             return Ok(Outcome::returning(tracee.registers()?.result()));
@@ -129,7 +129,7 @@ impl Guest {
 
     /// Waits for an `execve` in a multithreaded process. The call cannot finish until the supervisor has reaped the
     /// other threads.
-    fn await_threaded_exec(&mut self, process: Id, caller: Tracee) -> Result<Stop, Abort> {
+    fn wait_for_multithreaded_exec(&mut self, process: Id, caller: Tracee) -> Result<Stop, Abort> {
         let tracees: Vec<Tracee> = self
             .threads_of(process)
             .iter()

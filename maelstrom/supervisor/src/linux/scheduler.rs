@@ -71,7 +71,7 @@ struct TimeSlice {
     /// write.
     pending_write: Option<u64>,
     /// The thread's register values at each interrupt by the watchdog. They show whether the thread is spinning.
-    samples: RegisterSamples,
+    register_samples: RegisterSamples,
 }
 
 impl Thread {
@@ -101,7 +101,7 @@ impl Guest {
                 self.consecutive_suspensions += 1;
                 break;
             }
-            let is_only_runnable = runnable.len() == 1;
+            let has_one_runnable_thread = runnable.len() == 1;
             self.deprioritize_paused_threads(&mut runnable);
             // Use the RNG only if there is a choice between threads. That way, the amount of single-threaded work (such
             // as filling a cache) does not affect later scheduling decisions.
@@ -112,7 +112,7 @@ impl Guest {
                     self.scheduler_rng.random_ratio(1, YIELD_AT_WRITE_ODDS),
                 ),
             };
-            self.reset_fast_paths(is_only_runnable);
+            self.reset_fast_paths(has_one_runnable_thread);
             self.run_thread(id, resume, yields_at_write)?;
         }
         Ok(())
@@ -121,18 +121,19 @@ impl Guest {
     /// Transfers pending input and output, and returns the threads that can run now.
     fn runnable_threads(&mut self) -> io::Result<Vec<(Id, Resume)>> {
         self.streams.feed_stdin();
-        let ready_thread_ids = self.poll_files()?;
-        let has_expired = |(id, thread): (&Id, &Thread)| {
+        let unblocked_thread_ids = self.poll_descriptors()?;
+        let id_if_timed_out = |(id, thread): (&Id, &Thread)| {
             let deadline = self.wait_deadline(*id, thread)?;
             self.clock.has_expired(deadline).then_some(*id)
         };
-        let expired_thread_ids: Vec<Id> = self.threads.iter().filter_map(has_expired).collect();
+        let timed_out_thread_ids: Vec<Id> =
+            self.threads.iter().filter_map(id_if_timed_out).collect();
         let mut runnable = Vec::new();
         for (id, thread) in &mut self.threads {
             let resume = match &thread.state {
                 State::Ready(resume) => Some(*resume),
-                State::Waiting(wait) if ready_thread_ids.contains(id) => Some(wait.on_event),
-                State::Waiting(wait) if expired_thread_ids.contains(id) => Some(wait.on_timeout),
+                State::Waiting(wait) if unblocked_thread_ids.contains(id) => Some(wait.on_event),
+                State::Waiting(wait) if timed_out_thread_ids.contains(id) => Some(wait.on_timeout),
                 State::Waiting(_) => thread.check_signal_interruption(),
             };
             runnable.extend(resume.map(|resume| (*id, resume)));
@@ -142,9 +143,9 @@ impl Guest {
         // thread first. The main thread has the same ID as the process.
         for (id, process) in &mut self.processes {
             if std::mem::take(&mut process.has_new_signal)
-                && let Some(leader) = runnable.iter().find(|(thread, _)| thread == id)
+                && let Some(main_thread) = runnable.iter().find(|(thread, _)| thread == id)
             {
-                return Ok(vec![*leader]);
+                return Ok(vec![*main_thread]);
             }
         }
         Ok(runnable)
@@ -152,7 +153,7 @@ impl Guest {
 
     /// Collects the guest's output, and polls the descriptors that blocked threads are waiting for. Returns the threads
     /// whose descriptors are ready.
-    fn poll_files(&mut self) -> io::Result<Vec<Id>> {
+    fn poll_descriptors(&mut self) -> io::Result<Vec<Id>> {
         let outputs = &self.streams.outputs;
         let mut files = Vec::with_capacity(8);
         files.extend(
@@ -195,7 +196,7 @@ impl Guest {
                 .values()
                 .any(|thread| thread.is_waiting_to_write())
         {
-            return self.poll_files();
+            return self.poll_descriptors();
         }
         Ok(waiter_ids)
     }
@@ -219,7 +220,7 @@ impl Guest {
             initial_output_len: self.streams.buffered_output_len(),
             opportunities: self.pause_opportunities(resume),
             pending_write: None,
-            samples: RegisterSamples::default(),
+            register_samples: RegisterSamples::default(),
         };
         self.watch_for_spins(id);
         if time_slice.opportunities.any_remain() {
@@ -392,7 +393,9 @@ impl Guest {
         let registers = self.thread(id).tracee.registers()?;
         match self.shared.watchdog.take_alarm() {
             Some(Alarm::CpuLimit(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
-            Some(Alarm::Computing) if time_slice.samples.add_and_detect_spin(registers) => {
+            Some(Alarm::Computing)
+                if time_slice.register_samples.add_and_detect_spin(registers) =>
+            {
                 Ok(self.wait_for_paused_threads())
             }
             Some(Alarm::Blocked) => {

@@ -68,14 +68,14 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// Starts a watchdog. `max_cpu_time` is the CPU time limit per step.
-    pub fn start(max_cpu_time: Duration) -> io::Result<Watchdog> {
+    /// Starts a watchdog. `step_cpu_limit` is the CPU time limit per step.
+    pub fn start(step_cpu_limit: Duration) -> io::Result<Watchdog> {
         let state = Arc::default();
         let shared = Arc::clone(&state);
         let supervisor_proc_dir = Path::new("/proc").join(fs::read_link("/proc/thread-self")?);
         let thread = std::thread::Builder::new()
             .name("watchdog".to_owned())
-            .spawn(move || watch(&shared, &supervisor_proc_dir, max_cpu_time))?;
+            .spawn(move || watch(&shared, &supervisor_proc_dir, step_cpu_limit))?;
         Ok(Watchdog { state, thread })
     }
 
@@ -122,7 +122,7 @@ fn lock(state: &Mutex<WatchState>) -> MutexGuard<'_, WatchState> {
 
 /// Takes samples until the watchdog is dropped. `supervisor_proc_dir` is the `/proc` directory of the supervisor's
 /// thread.
-fn watch(state: &Mutex<WatchState>, supervisor_proc_dir: &Path, max_cpu_time: Duration) {
+fn watch(state: &Mutex<WatchState>, supervisor_proc_dir: &Path, step_cpu_limit: Duration) {
     let mut sampler = Sampler::default();
     let mut interval = MAX_INTERVAL;
     loop {
@@ -133,7 +133,7 @@ fn watch(state: &Mutex<WatchState>, supervisor_proc_dir: &Path, max_cpu_time: Du
         if state.is_finished {
             return;
         }
-        let alarm = sampler.sample(&state, supervisor_proc_dir, interval, max_cpu_time);
+        let alarm = sampler.sample(&state, supervisor_proc_dir, interval, step_cpu_limit);
         interval = (interval * 2).min(MAX_INTERVAL);
         if let (Some(alarm), Some(tracee)) = (alarm, state.running_tracee) {
             state.alarm = Some(alarm);
@@ -163,7 +163,7 @@ impl Sampler {
         state: &WatchState,
         supervisor_proc_dir: &Path,
         interval: Duration,
-        max_cpu_time: Duration,
+        step_cpu_limit: Duration,
     ) -> Option<Alarm> {
         let (step, instant) = (state.step, state.instant);
         if instant != self.instant {
@@ -175,15 +175,15 @@ impl Sampler {
             return None;
         }
         let tracee = state.running_tracee?;
-        let usage = ProcStat::read(Path::new(&format!("/proc/{0}/task/{0}", tracee.0)))?;
+        let stat = ProcStat::read(Path::new(&format!("/proc/{0}/task/{0}", tracee.0)))?;
         let supervisor_cpu_total = ProcStat::read(supervisor_proc_dir)?.cpu_time;
         let supervisor_cpu = supervisor_cpu_total
             - *self
                 .supervisor_cpu_baseline
                 .get_or_insert(supervisor_cpu_total);
-        let cpu_delta = match self.last_sample.replace((tracee, usage.cpu_time)) {
+        let cpu_delta = match self.last_sample.replace((tracee, stat.cpu_time)) {
             Some((last_tracee, previous_cpu_time)) if last_tracee == tracee => {
-                usage.cpu_time.saturating_sub(previous_cpu_time)
+                stat.cpu_time.saturating_sub(previous_cpu_time)
             }
             _ => Duration::ZERO,
         };
@@ -194,11 +194,11 @@ impl Sampler {
             (self.step_cpu, self.blocked_time) = (Duration::ZERO, Duration::ZERO);
         }
 
-        if self.step_cpu >= max_cpu_time {
+        if self.step_cpu >= step_cpu_limit {
             Some(Alarm::CpuLimit(self.step_cpu))
-        } else if self.instant_cpu + supervisor_cpu >= INSTANT_LIMIT_FACTOR * max_cpu_time {
+        } else if self.instant_cpu + supervisor_cpu >= INSTANT_LIMIT_FACTOR * step_cpu_limit {
             Some(Alarm::CpuLimit(self.instant_cpu + supervisor_cpu))
-        } else if !usage.is_sleeping {
+        } else if !stat.is_sleeping {
             self.blocked_time = Duration::ZERO;
             (state.computing_alarm_enabled && self.step_cpu >= COMPUTING_ALARM_THRESHOLD)
                 .then_some(Alarm::Computing)
@@ -212,8 +212,8 @@ impl Sampler {
 }
 
 /// Returns the CPU time of a process, given its directory in `/proc`.
-pub fn cpu_time(process: &Path) -> Option<Duration> {
-    ProcStat::read(process).map(|usage| usage.cpu_time)
+pub fn cpu_time(proc_dir: &Path) -> Option<Duration> {
+    ProcStat::read(proc_dir).map(|stat| stat.cpu_time)
 }
 
 /// The fields of a `stat` file in `/proc` that the watchdog uses.
@@ -224,8 +224,8 @@ struct ProcStat {
 }
 
 impl ProcStat {
-    fn read(thread: &Path) -> Option<ProcStat> {
-        let stat = fs::read(thread.join("stat")).ok()?;
+    fn read(proc_dir: &Path) -> Option<ProcStat> {
+        let stat = fs::read(proc_dir.join("stat")).ok()?;
         let stat = String::from_utf8_lossy(&stat);
         // Split the text that follows the thread's name. The name is in parentheses, and may itself contain spaces and
         // parentheses, so search for the last `)`.

@@ -36,10 +36,11 @@ fn seed_determines_thread_order() {
         return;
     }
     // One thread writes `a` twice, and another thread writes `b` twice.
-    let orders = || Vec::from_iter((0..60).map(|seed| guest_output(case_command("race"), seed)));
-    let first = orders();
-    assert_eq!(first, orders());
-    let distinct_orders = BTreeSet::from_iter(first.iter().map(String::as_str));
+    let run_all_seeds =
+        || Vec::from_iter((0..60).map(|seed| guest_output(case_command("race"), seed)));
+    let orders = run_all_seeds();
+    assert_eq!(orders, run_all_seeds());
+    let distinct_orders = BTreeSet::from_iter(orders.iter().map(String::as_str));
     assert!(distinct_orders.contains("aabb") && distinct_orders.contains("bbaa"));
     assert!(
         distinct_orders.len() > 2,
@@ -82,7 +83,7 @@ fn signals_interrupt_waits() {
 /// `fork` returns a virtual (simulated) process ID. `waitpid` and `waitid` must accept that ID and also return it. The
 /// first child exits with status 7, and the second is killed by signal 15.
 #[test]
-fn children_are_awaited_by_virtual_id() {
+fn wait_calls_use_virtual_process_ids() {
     if !can_trace() {
         return;
     }

@@ -84,16 +84,16 @@ fn tests_pass_without_privileges() {
     // access to the build directory.
     let directory = TempDir::new();
     fs::set_permissions(&directory.0, fs::Permissions::from_mode(0o755)).unwrap();
-    let tests = directory.0.join("tests");
+    let test_binary = directory.0.join("tests");
     // Use `cp`, because `fs::copy` would open the copy for writing in this process. If another test forked at that
     // moment, its child would inherit the open file, and executing the copy would fail with `ETXTBSY`.
     let mut copy = Command::new("cp");
-    native_output(copy.arg(std::env::current_exe().unwrap()).arg(&tests));
+    native_output(copy.arg(std::env::current_exe().unwrap()).arg(&test_binary));
     let mut copy = Command::new("cp");
     native_output(copy.args(&*PROGRAMS).arg(calls_program()).arg(&directory.0));
 
     let report = native_output(
-        Command::new(tests)
+        Command::new(test_binary)
             .args(["--include-ignored", "_conform", "isolation::pipes"])
             .env("EDDY_GUESTS", &directory.0)
             .env_remove("TMPDIR")

@@ -16,7 +16,7 @@ use eddy_supervisor::{Error, Supervisor};
 use crate::{can_trace, case_command, guest_output, run_to_completion, shell, start_guest};
 
 #[test]
-fn probe_succeeds() {
+fn supervision_is_reported_as_available() {
     if !can_trace() {
         return;
     }
@@ -50,7 +50,7 @@ fn input_larger_than_pipe_capacity_is_delivered() {
 }
 
 #[test]
-fn clock_offset_moves_the_wall_clock_back() {
+fn negative_clock_offset_moves_the_wall_clock_back() {
     if !can_trace() {
         return;
     }
@@ -125,7 +125,7 @@ fn error_message_includes_unsupported_syscall_name() {
 }
 
 #[test]
-fn refused_call_is_recorded() {
+fn refused_syscall_is_recorded() {
     if !can_trace() {
         return;
     }

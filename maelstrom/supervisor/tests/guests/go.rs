@@ -20,7 +20,7 @@ const LINE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The time limit for echoing a line. One optimization extends the sleep of the Go runtime's monitor thread by up to a
 /// second. This limit is far shorter, so the tests detect a reply that has to wait for the monitor to wake up.
-const REPLY_DEADLINE: Duration = Duration::from_millis(150);
+const REPLY_TIME_LIMIT: Duration = Duration::from_millis(150);
 
 fn program() -> Option<&'static Path> {
     static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile(&["go", "build"], "input.go"));
@@ -41,32 +41,36 @@ fn measure_stops_per_line(command: Command) -> f64 {
     const LINES: u32 = 40;
     let name = format!("{command:?}");
     let mut guest = start_guest(command, 1);
-    assert_eq!(run_until(&mut guest, REPLY_DEADLINE), "tick\n", "{name}");
+    assert_eq!(run_until(&mut guest, REPLY_TIME_LIMIT), "tick\n", "{name}");
     let stops_at_start = guest.stops();
     for number in 1..=LINES {
         let (now, line) = (LINE_INTERVAL * number, format!("line {number}\n"));
         assert_eq!(run_until(&mut guest, now), "", "{name}");
         guest.write_stdin(line.as_bytes());
         guest.run(now).unwrap();
-        assert_eq!(run_until(&mut guest, now + REPLY_DEADLINE), line, "{name}");
+        assert_eq!(
+            run_until(&mut guest, now + REPLY_TIME_LIMIT),
+            line,
+            "{name}"
+        );
     }
     (guest.stops() - stops_at_start) as f64 / f64::from(LINES)
 }
 
-fn case_command(program: &Path, name: &str) -> Command {
+fn command_for_case(program: &Path, name: &str) -> Command {
     let mut command = Command::new(program);
     command.arg(name);
     command
 }
 
 #[test]
-fn stdin_poller_halves_ptrace_stops() {
+fn waiting_in_the_poller_halves_the_number_of_ptrace_stops() {
     if !can_trace() {
         return;
     }
     let Some(program) = program() else { return };
-    let stops_with_poller = measure_stops_per_line(case_command(program, "stdin"));
-    let stops_with_wrapper = measure_stops_per_line(shell(&format!("exec {program:?} stdin")));
+    let stops_with_poller = measure_stops_per_line(command_for_case(program, "stdin"));
+    let stops_without_poller = measure_stops_per_line(shell(&format!("exec {program:?} stdin")));
     // This bound does not hold on aarch64. There, Go 1.19 does not find the vDSO, so each clock read is a system call
     // that causes a stop.
     assert!(
@@ -74,15 +78,15 @@ fn stdin_poller_halves_ptrace_stops() {
         "{stops_with_poller}"
     );
     assert!(
-        stops_with_wrapper > 2.0 * stops_with_poller,
-        "{stops_with_wrapper}, {stops_with_poller}"
+        stops_without_poller > 2.0 * stops_with_poller,
+        "{stops_without_poller}, {stops_with_poller}"
     );
 }
 
 /// Each of these cases makes the guest bypass `os.Stdin`, change the blocking mode of standard input, or start another
 /// program. `measure_stops_per_line` asserts that the guest still echoes its input.
 #[test]
-fn direct_stdin_access_sees_blocking_descriptor() {
+fn non_blocking_stdin_is_invisible_to_the_guest() {
     if !can_trace() {
         return;
     }
@@ -97,7 +101,7 @@ fn direct_stdin_access_sees_blocking_descriptor() {
         "child-while-reading",
         "exec",
     ] {
-        measure_stops_per_line(case_command(program, name));
+        measure_stops_per_line(command_for_case(program, name));
     }
 }
 
@@ -109,7 +113,7 @@ fn blocked_thread_does_not_delay_goroutines() {
         return;
     }
     let Some(program) = program() else { return };
-    measure_stops_per_line(case_command(program, "blocked-thread"));
+    measure_stops_per_line(command_for_case(program, "blocked-thread"));
 }
 
 #[test]
@@ -118,7 +122,7 @@ fn busy_goroutine_does_not_delay_input() {
         return;
     }
     let Some(program) = program() else { return };
-    let mut guest = start_guest(case_command(program, "busy"), 1);
+    let mut guest = start_guest(command_for_case(program, "busy"), 1);
     for number in 1..=10 {
         let now = Duration::from_millis(101) * number;
         run_until(&mut guest, now);

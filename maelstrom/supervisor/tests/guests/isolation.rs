@@ -77,10 +77,10 @@ fn temp_files_are_deterministic_and_redirected() {
         [1, 1].map(|seed| guest_output_with_mount(shell(script), &TempDir::new(), seed));
     assert_eq!(first, replay);
     // The guest printed paths under `/tmp`. Its files were redirected, so those paths must not exist on the host.
-    let still_exists = first
+    let exists_on_host = first
         .split_whitespace()
         .map(|path| Path::new(path).exists());
-    assert_eq!(Vec::from_iter(still_exists), [false; 2]);
+    assert_eq!(Vec::from_iter(exists_on_host), [false; 2]);
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn file_creation_is_reported_only_outside_mounts() {
     if !can_trace() {
         return;
     }
-    let (mounted_dir, unmounted_dir) = (TempDir::new(), TempDir::new());
+    let (mounted_dir, other_dir) = (TempDir::new(), TempDir::new());
     let creates_real_files = |directory: &Path| {
         let supervisor = Supervisor::new().unwrap();
         supervisor
@@ -100,9 +100,9 @@ fn file_creation_is_reported_only_outside_mounts() {
         guest.has_created_real_files()
     };
     assert!(!creates_real_files(Path::new("/mounted")));
-    assert!(creates_real_files(&unmounted_dir.0));
+    assert!(creates_real_files(&other_dir.0));
     // The file exists now, so the second run only overwrites it.
-    assert!(!creates_real_files(&unmounted_dir.0));
+    assert!(!creates_real_files(&other_dir.0));
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn guests_can_listen_on_the_same_port() {
 }
 
 #[test]
-fn guest_sees_several_cores() {
+fn guest_always_sees_four_cores() {
     if !can_trace() {
         return;
     }

@@ -20,7 +20,7 @@ const REQUEST_INTERVAL: Duration = Duration::from_millis(4);
 
 /// How long the test waits before the first request, so that the program can start. The test waits equally long at the
 /// end, so that the program can answer the last request.
-const REPLY_DEADLINE: Duration = Duration::from_millis(40);
+const GRACE_PERIOD: Duration = Duration::from_millis(40);
 
 /// The maximum number of seeds to try. A test stops at the first seed that triggers the race. That usually takes only a
 /// few seeds.
@@ -37,8 +37,8 @@ impl Case<'_> {
         let supervisor = new_supervisor();
         supervisor.set_preemption(preemption_enabled);
         let mut guest = supervisor.start(command, seed, Duration::ZERO).unwrap();
-        let arrivals = (0..REQUEST_COUNT).map(|number| REPLY_DEADLINE + REQUEST_INTERVAL * number);
-        let end = REPLY_DEADLINE + REQUEST_INTERVAL * REQUEST_COUNT + REPLY_DEADLINE;
+        let arrivals = (0..REQUEST_COUNT).map(|number| GRACE_PERIOD + REQUEST_INTERVAL * number);
+        let end = GRACE_PERIOD + REQUEST_INTERVAL * REQUEST_COUNT + GRACE_PERIOD;
         for time in arrivals.chain([end]) {
             while let Some(now) = guest.next_wake().filter(|now| *now < time) {
                 guest.run(now).unwrap();
@@ -113,7 +113,7 @@ fn preemption_exposes_goroutine_races() {
 }
 
 #[test]
-fn spin_on_paused_goroutine_terminates_deterministically() {
+fn goroutine_that_spins_on_a_paused_lock_holder_finishes_deterministically() {
     if !can_trace() {
         return;
     }

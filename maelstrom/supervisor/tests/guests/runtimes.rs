@@ -2,23 +2,23 @@
 //! supervisor is called a *guest*. A guest must print the same output for the same seed, and different output for a
 //! different seed.
 //!
-//! The supervisor traces its guests, which many containers do not allow. Each test is skipped if tracing is not allowed
-//! (`can_trace`), or if the test's language is not installed.
+//! The supervisor must be able to trace its guests. Many containers forbid that, and `can_trace` then returns `false`.
+//! A test is skipped in that case, and also if the test's language is not installed.
 
 use std::process::Command;
 
 use crate::{can_trace, compile, guest_output, is_installed, source_path};
 
 fn assert_seed_determines_output(command: impl Fn() -> Command) {
-    let [first, replay, other] = [1, 1, 2].map(|seed| guest_output(command(), seed));
-    assert_eq!(first, replay);
-    assert_ne!(first, other);
+    let [first, same_seed, other_seed] = [1, 1, 2].map(|seed| guest_output(command(), seed));
+    assert_eq!(first, same_seed);
+    assert_ne!(first, other_seed);
 }
 
-fn assert_seed_determines_script_output(tool: &str, arguments: &[&str]) {
-    if is_installed(tool) {
+fn assert_seed_determines_script_output(interpreter: &str, arguments: &[&str]) {
+    if is_installed(interpreter) {
         assert_seed_determines_output(|| {
-            let mut command = Command::new(tool);
+            let mut command = Command::new(interpreter);
             command.args(arguments);
             command
         });

@@ -17,10 +17,13 @@ pub fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
     let data = reports.embedded_json("timeline.html");
     let mut index = 0;
     // The page stores each index as a delta from the previous index.
-    let deltas = data["ops"]["i"].as_array().expect("a column").iter();
+    let deltas = data["ops"]["i"]
+        .as_array()
+        .expect("the indexes are an array")
+        .iter();
     deltas
         .map(|delta| {
-            index += delta.as_u64().expect("indices grow");
+            index += delta.as_u64().expect("a delta is a non-negative integer");
             index
         })
         .collect()

@@ -118,9 +118,9 @@ impl Reports {
 }
 
 /// Counts the elements with the given tag name and CSS class.
-pub fn count_elements(svg: &Document<'_>, name: &str, class: &str) -> usize {
+pub fn count_elements(svg: &Document<'_>, tag_name: &str, class: &str) -> usize {
     svg.descendants()
-        .filter(|node| node.has_tag_name(name))
+        .filter(|node| node.has_tag_name(tag_name))
         .filter(|node| {
             let classes = node.attribute("class").unwrap_or_default();
             classes.split(' ').any(|candidate| candidate == class)

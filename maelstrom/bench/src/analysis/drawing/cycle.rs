@@ -63,23 +63,24 @@ impl<'a> CycleLayout<'a> {
                 let card_width = ((1200.0 - gap * (count - 1.0)) / count).clamp(235.0, 340.0);
                 let card_spacing = ((1200.0 - card_width) / (count - 1.0)).max(card_width + gap);
                 for (index, transaction) in transactions.iter().enumerate() {
-                    let from = Point::new(4.0 + card_spacing * index as f64, 54.0);
-                    let to = Point::new(from.x + card_width, from.y + height(transaction));
+                    let top_left = Point::new(4.0 + card_spacing * index as f64, 54.0);
+                    let bottom_right =
+                        Point::new(top_left.x + card_width, top_left.y + height(transaction));
                     cards.push(Card {
-                        top_left: from,
-                        bottom_right: to,
+                        top_left,
+                        bottom_right,
                     });
                 }
             }
             Layout::Narrow => {
                 let mut y = 8.0;
                 for transaction in transactions {
-                    let from = Point::new(4.0, y);
-                    let to = Point::new(318.0, y + height(transaction));
-                    y = to.y + 62.0;
+                    let top_left = Point::new(4.0, y);
+                    let bottom_right = Point::new(318.0, y + height(transaction));
+                    y = bottom_right.y + 62.0;
                     cards.push(Card {
-                        top_left: from,
-                        bottom_right: to,
+                        top_left,
+                        bottom_right,
                     });
                 }
             }
@@ -128,8 +129,13 @@ impl<'a> CycleLayout<'a> {
             // This read or write may be the evidence for some arrows. Highlight its row along with each of them.
             for &event in &part.events {
                 pen.event_group(event, Tone::Established, |pen| {
-                    let half_size = self.row_height / 2.0 - 3.0;
-                    pen.rect("span", (left, y - half_size), (right, y + half_size), 6.0);
+                    let half_height = self.row_height / 2.0 - 3.0;
+                    pen.rect(
+                        "span",
+                        (left, y - half_height),
+                        (right, y + half_height),
+                        6.0,
+                    );
                 });
             }
             let class = if part.events.is_empty() {
@@ -140,9 +146,10 @@ impl<'a> CycleLayout<'a> {
             pen.text(class, (left + 9.0, y), &part.text);
             // If the read missed a value that it should have seen, show that value in a badge.
             if let (Some(missed_value), Some(&event)) = (&part.unseen, part.events.first()) {
-                let half_size = text_width(missed_value, pen.font_size) / 2.0 + 9.0;
-                let badge_x = left + 9.0 + text_width(&part.text, pen.font_size) + half_size + 10.0;
-                let badge_center = Point::new(badge_x.min(right - half_size - 4.0), y);
+                let half_width = text_width(missed_value, pen.font_size) / 2.0 + 9.0;
+                let badge_x =
+                    left + 9.0 + text_width(&part.text, pen.font_size) + half_width + 10.0;
+                let badge_center = Point::new(badge_x.min(right - half_width - 4.0), y);
                 pen.event_group(event, Tone::Missing, |pen| {
                     pen.badge(badge_center, missed_value);
                 });
@@ -153,9 +160,9 @@ impl<'a> CycleLayout<'a> {
     /// Returns the y coordinate at which the arrow with index `event` attaches to a transaction's card. The arrow
     /// attaches to the row of the read or write that proves the dependency. If the card has no such row, the arrow
     /// attaches to the header.
-    fn arrow_y(&self, transaction: usize, event: usize) -> f64 {
-        let top = self.cards[transaction].top_left.y;
-        let mut parts = self.transactions[transaction].parts.iter();
+    fn arrow_y(&self, card_index: usize, event: usize) -> f64 {
+        let top = self.cards[card_index].top_left.y;
+        let mut parts = self.transactions[card_index].parts.iter();
         let row_index = parts.position(|part| part.events.contains(&event));
         row_index.map_or(top + HEADER_HEIGHT / 2.0, |row_index| {
             top + HEADER_HEIGHT + self.row_height * (row_index as f64 + 0.5)
@@ -167,8 +174,7 @@ impl<'a> CycleLayout<'a> {
     fn draw_arrow(&self, pen: &mut Pen<'_>, index: usize) {
         let next = (index + 1) % self.cards.len();
         let [source, target] = [index, next].map(|index| &self.cards[index]);
-        let [source_y, target_y] =
-            [index, next].map(|transaction| self.arrow_y(transaction, index));
+        let [source_y, target_y] = [index, next].map(|card_index| self.arrow_y(card_index, index));
         let reason = &self.transactions[index].reason;
         let order = format!(
             "{} before {}",
@@ -211,12 +217,12 @@ impl<'a> CycleLayout<'a> {
                 pen.text("small start", (x + 18.0, middle + 9.0), reason);
             }
             (Layout::Narrow, true) => {
-                let (edge, x) = (source.bottom_right.x + 2.0, 346.0);
+                let (card_right, x) = (source.bottom_right.x + 2.0, 346.0);
                 pen.arrow_path(&[
-                    (edge, source_y),
+                    (card_right, source_y),
                     (x, source_y),
                     (x, target_y),
-                    (edge, target_y),
+                    (card_right, target_y),
                 ]);
                 let lines = wrap(&closing_label, pen.font_size, 150.0);
                 for (line_index, line) in lines.iter().enumerate() {
@@ -232,6 +238,6 @@ impl<'a> CycleLayout<'a> {
     }
 }
 
-fn transaction_name(transaction: usize) -> String {
-    format!("T{}", transaction + 1)
+fn transaction_name(index: usize) -> String {
+    format!("T{}", index + 1)
 }

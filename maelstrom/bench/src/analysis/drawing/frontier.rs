@@ -187,7 +187,7 @@ impl Frontier {
             svg.text("end", (left - 6.0, position + 4.0), &rounded(tick, 4));
         }
 
-        let mut labels = LabelPlacer {
+        let mut placer = LabelPlacer {
             frame: Rect::from_corners((left, TOP), (right + MARGIN, BOTTOM)),
             occupied_areas: Vec::new(),
         };
@@ -200,7 +200,7 @@ impl Frontier {
             // Points cluster near the box's top right corner, so the limit's label goes at the top left.
             let area = Rect::text_bounds(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
             svg.text("limit", (area.left, area.baseline()), &limit.name);
-            labels.occupied_areas.push(area);
+            placer.occupied_areas.push(area);
         }
         let center = |point: &Point| {
             let latency = point.latencies[panel];
@@ -229,11 +229,11 @@ impl Frontier {
                 (position.0 - 5.0, position.1 - 5.0),
                 (position.0 + 5.0, position.1 + 5.0),
             );
-            labels.occupied_areas.push(marker_area);
+            placer.occupied_areas.push(marker_area);
         }
         for kind in Kind::ALL {
             for point in points.iter().filter(|point| point.kind == kind) {
-                labels.draw(svg, &point.name, kind.class(), center(point));
+                placer.draw(svg, &point.name, kind.class(), center(point));
             }
         }
     }
@@ -259,14 +259,17 @@ impl Frontier {
 /// Draws a point's marker: a diamond, a square or a circle. The shapes help to tell the kinds of program apart without
 /// relying on color.
 fn draw_marker(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
-    let wrong_class = if is_correct { "" } else { " wrong" };
+    let class_if_incorrect = if is_correct { "" } else { " wrong" };
     let shape = match kind {
         Kind::Own => "m0-6l6 6-6 6-6-6z",
         Kind::Solution => "m-4-4h8v8h-8z",
         Kind::Step | Kind::Published => "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0z",
     };
     svg.element("path")
-        .with("class", format!("mark {}{wrong_class}", kind.class()))
+        .with(
+            "class",
+            format!("mark {}{class_if_incorrect}", kind.class()),
+        )
         .with("d", format!("M{} {}{shape}", px(x), px(y)))
         .empty();
 }
@@ -316,18 +319,18 @@ impl Axis {
     }
 
     fn ticks(&self) -> Vec<f64> {
-        let round_numbers = |digits: &'static [f64]| {
+        let tick_candidates = |digits: &'static [f64]| {
             (-4..9).flat_map(move |power| digits.iter().map(move |digit| digit * 10f64.powi(power)))
         };
         let mut ticks: Vec<f64> = if !self.is_logarithmic {
-            let step = round_numbers(&[1.0, 2.0, 5.0]).find(|step| 6.0 * step >= self.high);
+            let step = tick_candidates(&[1.0, 2.0, 5.0]).find(|step| 6.0 * step >= self.high);
             (0..=6)
                 .map(|i| f64::from(i) * step.unwrap_or(self.high))
                 .collect()
         } else if self.high / self.low > 2000.0 {
-            round_numbers(&[1.0]).collect()
+            tick_candidates(&[1.0]).collect()
         } else {
-            round_numbers(&[1.0, 2.0, 5.0]).collect()
+            tick_candidates(&[1.0, 2.0, 5.0]).collect()
         };
         ticks.retain(|tick| (self.low..=self.high).contains(tick));
         ticks
@@ -400,7 +403,7 @@ impl LabelPlacer {
         };
         let area =
             |distance, direction| Rect::text_bounds(text, anchor(distance, direction), direction);
-        let hidden_pixels = |&(distance, direction): &(f64, (f64, f64))| {
+        let obscured_pixel_count = |&(distance, direction): &(f64, (f64, f64))| {
             let area = area(distance, direction);
             // A rectangle's overlap with itself is its full size.
             let pixels_outside_frame = area.overlap(area) - area.overlap(self.frame);
@@ -414,7 +417,7 @@ impl LabelPlacer {
         let (distance, direction) = LABEL_DISTANCES
             .into_iter()
             .flat_map(|distance| LabelPlacer::DIRECTIONS.map(|direction| (distance, direction)))
-            .min_by_key(hidden_pixels)
+            .min_by_key(obscured_pixel_count)
             .expect("there are places to try");
         let (anchor, area) = (anchor(distance, direction), area(distance, direction));
         if distance > LABEL_DISTANCES[0] {
@@ -436,18 +439,18 @@ mod tests {
 
     #[test]
     fn labels_of_coincident_points_do_not_overlap() {
-        let mut labels = LabelPlacer {
+        let mut placer = LabelPlacer {
             frame: Rect::from_corners((0.0, 0.0), (300.0, 300.0)),
             occupied_areas: Vec::new(),
         };
         let mut svg = Svg::new(300.0, 300.0, &[], "");
         for _ in 0..4 {
-            labels.draw(&mut svg, "write-sets", "step", (20.0, 150.0));
+            placer.draw(&mut svg, "write-sets", "step", (20.0, 150.0));
         }
-        for (index, &area) in labels.occupied_areas.iter().enumerate() {
-            assert_eq!(area.overlap(labels.frame), area.overlap(area));
+        for (index, &area) in placer.occupied_areas.iter().enumerate() {
+            assert_eq!(area.overlap(placer.frame), area.overlap(area));
             assert!(
-                labels.occupied_areas[..index]
+                placer.occupied_areas[..index]
                     .iter()
                     .all(|&other| area.overlap(other) == 0.0)
             );

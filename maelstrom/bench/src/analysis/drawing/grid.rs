@@ -11,7 +11,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let name_widths = grid.rows.iter().map(|row| text_width(&row.name, 17.0));
     // `cells_x` is the x coordinate of the cells' left edge. The wide layout puts each row's name to the left of the
     // cells, and the narrow layout puts it above them. `layout.pick(wide, narrow)` selects the value for this layout.
-    let left = layout.pick(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
+    let cells_x = layout.pick(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
     let cells = grid.rows.iter().flat_map(|row| &row.cells);
     let texts = cells.map(|cell| &cell.text);
     let text_widths = texts
@@ -20,17 +20,17 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let min_column_width = text_widths.fold(0.0, f64::max) + 20.0;
     let column_count = grid.columns.len().max(1) as f64;
     let column_width = match layout {
-        Layout::Wide => ((1200.0 - left) / column_count).clamp(min_column_width, 120.0),
+        Layout::Wide => ((1200.0 - cells_x) / column_count).clamp(min_column_width, 120.0),
         Layout::Narrow => (350.0 / column_count).max(min_column_width * 0.85),
     };
     let row_height = if is_wide { 48.0 } else { 64.0 };
-    let width = left + column_width * column_count + 8.0;
+    let width = cells_x + column_width * column_count + 8.0;
     let width = width.max(layout.pick(1200.0, 360.0));
     let size = (width, 58.0 + row_height * grid.rows.len() as f64 + 8.0);
     pen::draw(size, title, layout, |pen| {
-        let column_x = |column_index: usize| left + column_width * (column_index as f64 + 0.5);
+        let column_x = |column_index: usize| cells_x + column_width * (column_index as f64 + 0.5);
         let (class, heading_position) = layout.pick(
-            ("small end", (left - 18.0, 36.0)),
+            ("small end", (cells_x - 18.0, 36.0)),
             ("small start", (6.0, 12.0)),
         );
         pen.text(class, heading_position, &grid.title);
@@ -40,7 +40,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
         for (row_index, grid_row) in grid.rows.iter().enumerate() {
             let y = 58.0 + row_height * row_index as f64;
             pen.event_group(grid_row.event, Tone::Plain, |pen| {
-                draw_row_name(pen, &grid_row.name, left, y, layout);
+                draw_row_name(pen, &grid_row.name, cells_x, y, layout);
                 let center_y = if is_wide {
                     y + row_height / 2.0
                 } else {
@@ -48,7 +48,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
                 };
                 for (column_index, cell) in grid_row.cells.iter().enumerate() {
                     let center = Point::new(column_x(column_index), center_y);
-                    let [from, to] = [-1.0, 1.0].map(|sign| {
+                    let [top_left, bottom_right] = [-1.0, 1.0].map(|sign| {
                         Point::new(
                             center.x + sign * (column_width / 2.0 - 3.0),
                             center.y + sign * 17.0,
@@ -62,7 +62,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
                         (false, Tone::Missing) => "cell cell-missing",
                         (false, _) => "cell cell-plain",
                     };
-                    pen.rect(class, from, to, 5.0);
+                    pen.rect(class, top_left, bottom_right, 5.0);
                     // Append `-text` to each class name. For example, `cell cell-wrong` becomes
                     // `cell-text cell-wrong-text`.
                     let class = format!("{}-text", class.replace(' ', "-text "));
@@ -73,9 +73,9 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     })
 }
 
-fn draw_row_name(pen: &mut Pen<'_>, name: &str, left: f64, y: f64, layout: Layout) {
+fn draw_row_name(pen: &mut Pen<'_>, name: &str, cells_x: f64, y: f64, layout: Layout) {
     match layout {
-        Layout::Wide => pen.text("end", (left - 18.0, y + 24.0), name),
+        Layout::Wide => pen.text("end", (cells_x - 18.0, y + 24.0), name),
         Layout::Narrow => {
             let line = wrap(name, pen.font_size, 340.0).concat();
             pen.text("small start", (6.0, y + 10.0), &line);

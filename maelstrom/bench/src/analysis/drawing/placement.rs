@@ -125,12 +125,13 @@ impl<'a> Placement<'a> {
     /// Positions the columns so that no marks overlap. The wide layout also spreads the columns across the width of the
     /// page.
     fn place_columns(&mut self) {
-        let gap = |pair: &[Duration]| (1.0 + (pair[1] - pair[0]).as_secs_f64() * 1000.0).log10();
-        let gaps = self
+        let log_elapsed_ms =
+            |pair: &[Duration]| (1.0 + (pair[1] - pair[0]).as_secs_f64() * 1000.0).log10();
+        let gap_weights = self
             .column_times
             .windows(2)
-            .map(|pair| 1.0 + 0.5 * gap(pair));
-        let gaps: Vec<f64> = gaps.collect();
+            .map(|pair| 1.0 + 0.5 * log_elapsed_ms(pair));
+        let gap_weights: Vec<f64> = gap_weights.collect();
         let name_extent = |name: &String| self.layout.pick(14.0 + text_width(name, 20.0), 30.0);
         // For each lane, the position at which its free space starts. The free space initially starts after the lane's
         // name, and later after the last operation that was placed on the lane.
@@ -141,9 +142,9 @@ impl<'a> Placement<'a> {
             .fold(self.layout.pick(54.0, 30.0), f64::max);
         position += self.layout.pick(64.0, 48.0);
         for column in 0..self.column_times.len() {
-            position += column
-                .checked_sub(1)
-                .map_or(0.0, |gap| self.layout.pick(22.0, 18.0) * gaps[gap]);
+            position += column.checked_sub(1).map_or(0.0, |previous| {
+                self.layout.pick(22.0, 18.0) * gap_weights[previous]
+            });
             for PlacedMark {
                 mark,
                 start_column,
@@ -176,14 +177,14 @@ impl<'a> Placement<'a> {
         let content_end =
             free_space_starts.into_iter().fold(position, f64::max) + self.layout.pick(34.0, 22.0);
         let spare_width = (self.layout.pick(1200.0, 0.0) - content_end).max(0.0);
-        let total_gap: f64 = gaps.iter().sum::<f64>().max(1.0);
+        let total_weight: f64 = gap_weights.iter().sum::<f64>().max(1.0);
         let mut shift = 0.0;
-        for (position, gap) in self
+        for (position, weight) in self
             .column_positions
             .iter_mut()
-            .zip([0.0].iter().chain(&gaps))
+            .zip([0.0].iter().chain(&gap_weights))
         {
-            shift += spare_width * gap / total_gap;
+            shift += spare_width * weight / total_weight;
             *position += shift;
         }
         self.end = (content_end + shift).max(self.layout.pick(1200.0, 0.0));

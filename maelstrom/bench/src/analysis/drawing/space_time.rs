@@ -120,14 +120,14 @@ impl Lanes {
         end
     }
 
-    /// Draws a bar on a node's lane, to show that the node is in some state. `width` is in pixels.
-    pub fn bar(&self, svg: &mut Svg, class: &str, lane: usize, along: Range<f64>, width: f64) {
+    /// Draws a bar on a node's lane, to show that the node is in some state. `thickness` is in pixels.
+    pub fn bar(&self, svg: &mut Svg, class: &str, lane: usize, along: Range<f64>, thickness: f64) {
         let middle = self.across(lane);
         self.band(
             svg,
             class,
             along,
-            middle - width / 2.0..middle + width / 2.0,
+            middle - thickness / 2.0..middle + thickness / 2.0,
         );
     }
 

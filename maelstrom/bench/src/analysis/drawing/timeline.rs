@@ -184,27 +184,32 @@ impl Placement<'_> {
         let extents_at_start = operation_extents
             .iter()
             .filter(|[from, to]| *from <= start && start <= *to);
-        let left = extents_at_start
+        let label_start = extents_at_start
             .map(|[_, to]| *to)
             .fold(start + 26.0, f64::max)
             + 12.0;
         let later_operation_starts = operation_extents
             .iter()
             .map(|[from, _]| *from)
-            .filter(|from| *from > left);
-        let label_fits =
-            left + text_width(&mark.label, 15.0) < later_operation_starts.fold(end, f64::min);
+            .filter(|from| *from > label_start);
+        let label_fits = label_start + text_width(&mark.label, 15.0)
+            < later_operation_starts.fold(end, f64::min);
         if self.layout == Layout::Wide && label_fits {
-            pen.text("span-text start", self.point(left, lane, 0.0), &mark.label);
+            pen.text(
+                "span-text start",
+                self.point(label_start, lane, 0.0),
+                &mark.label,
+            );
         }
     }
 
     /// Shades the period during which a fault is active. For a partition, also draws a line between the separated
     /// lanes.
     fn draw_band(&self, pen: &mut Pen<'_>, mark: &Mark, [start, end]: [f64; 2]) {
-        let ([a, b], margin) = (mark.lanes, self.lanes.pitch * 0.45);
-        let [first_lane, last_lane] = if a == b && mark.shape == Shape::Cut {
-            [a, a]
+        // The two lanes differ only for a partition, where they are the ends of a blocked link.
+        let ([sender_lane, receiver_lane], margin) = (mark.lanes, self.lanes.pitch * 0.45);
+        let [first_lane, last_lane] = if sender_lane == receiver_lane && mark.shape == Shape::Cut {
+            [sender_lane, sender_lane]
         } else {
             [0, self.timeline.lanes.len() - 1]
         };
@@ -212,10 +217,15 @@ impl Placement<'_> {
         let across = self.lanes.across(first_lane) - margin..self.lanes.across(last_lane) + margin;
         self.lanes
             .band(pen.svg, "band", start..end.max(start + 3.0), across);
-        if a != b {
+        if sender_lane != receiver_lane {
             // Draw the partition line next to `receiver_lane`, on the side that faces `sender_lane`.
+            let lane_before_line = if sender_lane < receiver_lane {
+                receiver_lane - 1
+            } else {
+                receiver_lane
+            };
             self.lanes
-                .partition_line(pen.svg, if a < b { b - 1 } else { b }, start..end);
+                .partition_line(pen.svg, lane_before_line, start..end);
         }
         let wide_label_point = (corner.x + 6.0, corner.y - 10.0);
         let label_point = self.layout.pick(wide_label_point, (4.0, corner.y + 14.0));

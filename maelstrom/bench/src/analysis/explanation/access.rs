@@ -35,7 +35,8 @@ impl Access {
         let request = &records.table.rows[self.request];
         let is_during_operation =
             (invocation.time..=completion.time).contains(&to_history_time(request.sent_us));
-        is_during_operation && records.table.ends(request)[0] == records.node(operation)
+        let [sender, _] = records.table.ends(request);
+        is_during_operation && sender == records.node(operation)
     }
 }
 
@@ -44,8 +45,9 @@ impl Access {
 pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
     let mut accesses_by_key: BTreeMap<(usize, String), Vec<Access>> = BTreeMap::new();
     for (request, row) in table.rows.iter().enumerate() {
-        let is_service = role(table.ends(row)[1]) == EndpointRole::Service;
-        let Some(reply) = row.answer.filter(|_| is_service) else {
+        let [_, receiver] = table.ends(row);
+        let is_sent_to_service = role(receiver) == EndpointRole::Service;
+        let Some(reply) = row.answer.filter(|_| is_sent_to_service) else {
             continue;
         };
         let body = |row| Json::Object(table.body(row).parse().unwrap_or_default());
@@ -68,8 +70,8 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
         });
     }
     let mut accesses: Vec<Vec<Access>> = accesses_by_key.into_values().collect();
-    for accesses in &mut accesses {
-        accesses.sort_by_key(|access| table.rows[access.request].received_us);
+    for key_accesses in &mut accesses {
+        key_accesses.sort_by_key(|access| table.rows[access.request].received_us);
     }
     accesses
 }

@@ -276,11 +276,15 @@ impl<'a> Draft<'a> {
             .iter()
             .filter(|row| to_history_time(row.sent_us) <= last_operation_time)
         {
-            let kind = &*records.table.kinds[message.kind];
-            let kind = if kind.is_empty() { "a message" } else { kind };
+            let type_name = &*records.table.kinds[message.kind];
+            let label = if type_name.is_empty() {
+                "a message"
+            } else {
+                type_name
+            };
             let is_dropped = message.received_us.is_none() && message.fate.is_some();
             let tone = if is_dropped { Tone::Wrong } else { Tone::Plain };
-            self.add_delivery(message, tone, kind, kind);
+            self.add_delivery(message, tone, label, label);
         }
     }
 

@@ -145,15 +145,15 @@ fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomal
             let is_same = |a: &Operation, b: &Operation| {
                 (a.process, a.time, &a.value) == (b.process, b.time, &b.value)
             };
-            let wrong_operations = replay
+            let rejected_operations = replay
                 .contradictions
                 .iter()
                 .filter_map(|contradiction| replay.history.get(*contradiction.operations.last()?));
-            wrong_operations.into_iter().any(|wrong_operation| {
+            rejected_operations.into_iter().any(|rejected_operation| {
                 original
                     .operations(&shown_indices)
                     .iter()
-                    .any(|shown_operation| is_same(shown_operation, wrong_operation))
+                    .any(|shown_operation| is_same(shown_operation, rejected_operation))
             })
         }
     }

@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn valid_run_and_truncated_log_are_not_quoted() {
+    fn nothing_is_quoted_for_a_valid_run_or_a_truncated_log() {
         let lines = [(5, "n0", "stored 7")];
         assert_eq!(
             excerpt(&LOST_VALUE_HISTORY.replace("[]", "[7]"), &lines, false),
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn first_failing_node_is_quoted_if_there_is_no_anomaly() {
+    fn without_an_anomaly_the_node_of_the_first_unsuccessful_operation_is_quoted() {
         let timeout = "1 invoke add 7\n1 info add 7 :error :net-timeout";
         let lines = [(1, "n0", "idle"), (2, "n1", "waiting for the lock")];
         assert_eq!(

@@ -139,16 +139,16 @@ impl Explanation {
 
     /// Returns the names of the faults (such as `partition`) whose start or end is among this explanation's events.
     pub fn faults(&self, history: &History) -> BTreeSet<String> {
-        let fault_entries = self.events.iter().filter_map(|event| match event.record {
+        let fault_indices = self.events.iter().filter_map(|event| match event.record {
             Record::Fault(index) => Some(index),
             Record::Operation(_) | Record::Message(_) => None,
         });
-        let fault_entries: BTreeSet<usize> = fault_entries.collect();
+        let fault_indices: BTreeSet<usize> = fault_indices.collect();
         let faults = fault_intervals(history).into_iter().filter(|fault| {
-            fault_entries.contains(&fault.index)
+            fault_indices.contains(&fault.index)
                 || fault
                     .repair
-                    .is_some_and(|index| fault_entries.contains(&index))
+                    .is_some_and(|index| fault_indices.contains(&index))
         });
         faults.map(|fault| fault.name.into_owned()).collect()
     }

@@ -181,13 +181,13 @@ pub(super) fn describe_operation(
         }
         ("leader", Some(_), _) => {
             let field = |name: &str| value.get(name).map(Value::words).unwrap_or_default();
-            let (leader, term, node) = (field("leader"), field("term"), node_phrase(" from "));
-            let leader_name = if node.ends_with(&format!(" {leader}")) {
+            let (leader, term, from_node) = (field("leader"), field("term"), node_phrase(" from "));
+            let leader_name = if from_node.ends_with(&format!(" {leader}")) {
                 "it"
             } else {
                 &leader
             };
-            let leader_phrase = format!("heard{node} that {leader_name} leads in term {term}");
+            let leader_phrase = format!("heard{from_node} that {leader_name} leads in term {term}");
             (format!("{leader} leads, term {term}"), leader_phrase)
         }
         ("read", Some(_), _) if value.as_int().is_some() => (
@@ -213,8 +213,8 @@ pub(super) fn describe_operation(
             );
             let action = format!("asked{}: {request_text} → {result}", node_phrase(" "));
             let mut fields = ["job", "order", "product"].iter();
-            let subject = fields.find_map(|name| invocation.value.get(name));
-            let label = subject.map(|subject| format!("{f} {}", subject.words()));
+            let item_id = fields.find_map(|name| invocation.value.get(name));
+            let label = item_id.map(|item_id| format!("{f} {}", item_id.words()));
             (
                 label
                     .or_else(|| summarize_micro_ops(value))
@@ -249,12 +249,12 @@ pub(super) fn describe_echo_reply(completion: &Operation) -> String {
 /// followed by `4 to key 0`, and `poll` by `{k1: [[3, 7]]}`. Returns an empty string for `nil`. Lists in transactions
 /// are shortened to their last `elements_max` elements.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
-    let register = value.as_seq().filter(|_| workload == "lin-kv");
+    let key_and_value = value.as_seq().filter(|_| workload == "lin-kv");
     let strip_function_name = |text: String| match text.strip_prefix(f) {
         Some(rest) if rest.starts_with(' ') || rest.is_empty() => rest.trim_start().to_owned(),
         _ => text,
     };
-    match (value, register) {
+    match (value, key_and_value) {
         (Value::Nil, _) => String::new(),
         (_, Some([key, Value::Nil])) => format!("key {}", key.words()),
         (_, Some([key, value])) => {

@@ -29,7 +29,7 @@ pub(super) struct Records<'a> {
     pub faults: Vec<FaultInterval>,
     pub contradictions: Vec<Contradiction>,
     /// The row of each operation's request, keyed by the history index of the operation's invocation.
-    requests: OnceCell<BTreeMap<usize, usize>>,
+    request_rows: OnceCell<BTreeMap<usize, usize>>,
     /// The cached result of the `accesses` method.
     accesses: OnceCell<Vec<Vec<Access>>>,
 }
@@ -56,7 +56,7 @@ impl<'a> Records<'a> {
             table: table.unwrap_or(&NO_MESSAGES),
             faults: fault_intervals(history),
             contradictions: results.contradictions(),
-            requests: OnceCell::new(),
+            request_rows: OnceCell::new(),
             accesses: OnceCell::new(),
         }
     }
@@ -266,13 +266,13 @@ impl<'a> Records<'a> {
 
     /// Returns the row of the first request that the client sent for `operation`.
     pub fn request_row(&self, operation: &Operation) -> Option<usize> {
-        let requests = self.requests.get_or_init(|| {
+        let request_rows = self.request_rows.get_or_init(|| {
             let rows = self.table.rows.iter().enumerate().rev();
             let requests = rows.filter_map(|(row_index, row)| Some((row.operation?, row_index)));
             requests.collect()
         });
         let invocation = self.history.invocation(operation).unwrap_or(operation);
-        requests.get(&invocation.index).copied()
+        request_rows.get(&invocation.index).copied()
     }
 
     /// Returns the row of the message that `record` refers to. If `record` is an operation, returns the row of the

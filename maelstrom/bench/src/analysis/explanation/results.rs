@@ -18,7 +18,7 @@ impl Results {
         let clients = messages
             .map(|messages| messages.ends_of_processes(history))
             .into_iter()
-            .flat_map(|[clients, _]| clients)
+            .flat_map(|[client_by_process, _node_by_process]| client_by_process)
             .map(|(process, name)| (process, name.to_owned()));
         self.set_client_names(clients.collect());
     }

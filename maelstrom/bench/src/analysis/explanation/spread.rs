@@ -13,7 +13,7 @@ use crate::values::ValueFields;
 const HOPS_MAX: usize = 6;
 
 /// The number of names that are kept when a long list of nodes is abbreviated.
-const NAMES_MAX: usize = 3;
+const ABBREVIATED_LIST_NAMES: usize = 3;
 
 /// The first arrival of a value at a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,12 +60,12 @@ impl<'a> Spread<'a> {
             let earliest = received.entry(node).or_insert(receipt);
             *earliest = receipt.min(*earliest);
         }
-        let missing = rows.iter().copied();
-        let missing = missing.filter(|&row| table.rows[row].received_us.is_none());
+        let undelivered = rows.iter().copied();
+        let undelivered = undelivered.filter(|&row| table.rows[row].received_us.is_none());
         Spread {
             table,
             received,
-            missing: missing.collect(),
+            missing: undelivered.collect(),
         }
     }
 
@@ -132,8 +132,8 @@ impl<'a> Spread<'a> {
 
 /// Formats a list of nodes, and abbreviates it if it is long. An example is `n0, n1, n2 and 21 other nodes`.
 fn abbreviated_list(mut nodes: Vec<String>) -> String {
-    if nodes.len() > NAMES_MAX + 1 {
-        let others = nodes.split_off(NAMES_MAX).len();
+    if nodes.len() > ABBREVIATED_LIST_NAMES + 1 {
+        let others = nodes.split_off(ABBREVIATED_LIST_NAMES).len();
         nodes.push(format!("{others} other nodes"));
     }
     list(nodes)
@@ -141,12 +141,12 @@ fn abbreviated_list(mut nodes: Vec<String>) -> String {
 
 /// Returns a clause that explains why a value did not reach a node. `undelivered_rows` lists the messages that tried to
 /// bring the value to that node.
-pub(super) fn failed_attempts(table: &MessageTable, attempts: &[usize]) -> String {
-    let Some(last) = attempts.last().map(|&row| &table.rows[row]) else {
+pub(super) fn failed_attempts(table: &MessageTable, undelivered_rows: &[usize]) -> String {
+    let Some(last) = undelivered_rows.last().map(|&row| &table.rows[row]) else {
         return "no node sent it there".to_owned();
     };
     let ([from, _], fate) = (table.ends(last), table.fate(last));
-    match attempts.len() {
+    match undelivered_rows.len() {
         1 => format!("{from} sent it once, {fate}, and no node sent it again"),
         count => format!(
             "none of the {count} messages with it arrived (the last because {fate}), and no node sent it again"

@@ -26,9 +26,9 @@ impl Explanation {
             // `clash` holds the indices of the two events that contradict each other.
             match (timeline.value.clone(), timeline.clash) {
                 (Some(value), Some((_, wrong_event))) => {
-                    add_membership(timeline, states, wrong_event, &value)
+                    annotate_set_membership(timeline, states, wrong_event, &value)
                 }
-                _ if self.anomaly == "not-linearizable" => add_roles(timeline, states),
+                _ if self.anomaly == "not-linearizable" => annotate_roles(timeline, states),
                 _ => {}
             }
         }
@@ -38,7 +38,7 @@ impl Explanation {
 
 /// Adds a label that shows whether a node's set contained `value` when an operation began on that node. `event` is the
 /// operation's index in the explanation's list of events.
-fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
+fn annotate_set_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
         let reported_state = last_state(states, &timeline.lanes[mark.lanes[0]], mark.from);
@@ -51,7 +51,7 @@ fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, valu
 
 /// Annotates the last operation of each node with that node's role. Adds nothing if there is exactly one leader and
 /// that leader served the most recent operation. In that case, the roles do not explain the anomaly.
-fn add_roles(timeline: &mut Timeline, states: &StateLog) {
+fn annotate_roles(timeline: &mut Timeline, states: &StateLog) {
     let mut last_operation_by_lane: BTreeMap<usize, (Duration, usize)> = BTreeMap::new();
     for (mark_index, mark) in timeline.marks.iter().enumerate() {
         if mark.shape == Shape::Operation {

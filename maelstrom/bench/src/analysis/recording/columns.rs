@@ -109,8 +109,8 @@ impl Serialize for OperationColumns<'_> {
         let pairs = self.pairs.iter();
         let invocations = pairs.clone().map(|(invocation, _)| *invocation);
         let completion_column = |measure: fn(&Operation, &Operation) -> i64| {
-            let ends = pairs.clone();
-            Column(ends.map(move |(start, end)| end.map_or(-1, |end| measure(start, end))))
+            let operations = pairs.clone();
+            Column(operations.map(move |(start, end)| end.map_or(-1, |end| measure(start, end))))
         };
         let duration =
             |start: &Operation, end: &Operation| micros(end.time.saturating_sub(start.time));
@@ -197,13 +197,13 @@ impl Display for OperationSummary<'_> {
             Some(completion) if completion.kind == Kind::Ok => &completion.value,
             _ => &self.invocation.value,
         };
-        let chars_max = if self.is_evidence {
+        let max_chars = if self.is_evidence {
             MAX_EVIDENCE_CHARS
         } else {
             MAX_VALUE_CHARS
         };
         let text = value_in_words(self.workload, &self.invocation.f, value, usize::MAX);
-        f.write_str(&shortened(&text, chars_max))?;
+        f.write_str(&shortened(&text, max_chars))?;
         let error = self
             .completion
             .and_then(|completion| completion.error.as_deref());

@@ -263,11 +263,11 @@ fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
         bytes += table.body(row).len();
         bytes <= MAX_SEARCHED_BYTES && !table.is_body_truncated(row)
     };
-    let end = table.rows.iter().take_while(is_within_limit).count();
-    ValueFields::for_set_workload(table, end).map_or_else(BTreeSet::new, |mut fields| {
+    let row_count = table.rows.iter().take_while(is_within_limit).count();
+    ValueFields::for_set_workload(table, row_count).map_or_else(BTreeSet::new, |mut fields| {
         // A *sighting* is a read that returns an element that was added on another node. Some message must have
         // delivered that element. Keep only the fields that account for such deliveries.
-        fields.retain_confirmed_fields(&fields.sightings(end));
+        fields.retain_confirmed_fields(&fields.sightings(row_count));
         fields.field_names()
     })
 }

@@ -13,7 +13,7 @@ use super::{Path, Traffic, ValueStats};
 const REPORTED_SHARE_MIN: f64 = 0.25;
 
 /// Messages count as batched if they carry at least this many values on average.
-const BATCHED_VALUES_MIN: f64 = 2.0;
+const VALUES_PER_BATCH_MIN: f64 = 2.0;
 
 /// The minimum rate at which batching pays off, in values per second. At a lower rate, a node would collect fewer than
 /// two values in a typical batching interval (200 ms).
@@ -55,7 +55,7 @@ pub fn advise(traffic: &Traffic, workload: &str, max_latency_ms: Option<f64>) ->
         "broadcast" => broadcast_advice(traffic, max_latency_ms),
         "g-counter" => counter_advice(traffic),
         "kafka" => kafka_advice(traffic),
-        "txn-rw-register" => register_advice(traffic),
+        "txn-rw-register" => txn_rw_register_advice(traffic),
         _ => None,
     }
 }
@@ -80,14 +80,14 @@ fn broadcast_advice(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Ad
         return piggyback_advice(traffic.share(traffic.replies));
     };
     let slowest_path = stats.slowest.as_ref();
-    let hop_count_advice = || long_path_advice(slowest_path?, max_latency_ms?);
-    match largest_waste_advice(traffic, stats) {
+    let latency_limit_advice = || long_path_advice(slowest_path?, max_latency_ms?);
+    match largest_cost_advice(traffic, stats) {
         // The step `star` fixes the topology, so it takes priority.
-        Some(waste_advice) if waste_advice.step == "star" => Some(waste_advice),
-        waste_advice => hop_count_advice()
-            .or_else(|| per_hop_wait_advice(slowest_path?))
-            .or(waste_advice)
-            .or_else(|| repeated_wait_advice(slowest_path?)),
+        Some(cost_advice) if cost_advice.step == "star" => Some(cost_advice),
+        cost_advice => latency_limit_advice()
+            .or_else(|| deep_tree_wait_advice(slowest_path?))
+            .or(cost_advice)
+            .or_else(|| unsynchronized_batch_advice(slowest_path?)),
     }
 }
 
@@ -118,7 +118,7 @@ fn long_path_advice(path: &Path, limit_ms: f64) -> Option<Advice> {
 
 /// Recommends a star topology if `path` has many hops, and the value spends more time waiting at nodes than in the
 /// network.
-fn per_hop_wait_advice(path: &Path) -> Option<Advice> {
+fn deep_tree_wait_advice(path: &Path) -> Option<Advice> {
     (path.hops.len() > STAR_HOPS && path.waiting_ms() > path.network_ms()).then(|| {
         let finding = format!(
             "The slowest value needs {} hops, and waits at nodes for {:.0} of its {:.0} ms.",
@@ -132,7 +132,7 @@ fn per_hop_wait_advice(path: &Path) -> Option<Advice> {
 }
 
 /// Returns the advice for the largest cost, or `None` if all costs are below `REPORTED_SHARE_MIN`.
-fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> {
+fn largest_cost_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> {
     let costs = &stats.costs;
     let share = |messages: f64| messages / traffic.messages as f64;
     let describe_cost = |messages: f64, purpose: &str| {
@@ -158,7 +158,7 @@ fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice>
     // Each candidate pairs a cost with the advice that reduces it. Messages without values are a candidate only in a
     // busy run. If clients add few values, heartbeats make up much of the traffic even in a good design.
     let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty_message_advice)));
-    let is_batched = stats.per_message() >= BATCHED_VALUES_MIN;
+    let is_batched = stats.per_message() >= VALUES_PER_BATCH_MIN;
     if is_batched && traffic.share(traffic.needless_retries) < REPORTED_SHARE_MIN / 2.0 {
         // The nodes send batches and rarely retry needlessly, so they probably gossip periodically. They then have no
         // retry timeout to tune. Count only the batches that consist entirely of resent values, because any other batch
@@ -267,7 +267,7 @@ fn piggyback_advice(share: f64) -> Option<Advice> {
 }
 
 /// Recommends synchronizing the nodes' batches if two or more nodes on `path` deliberately hold the value back.
-fn repeated_wait_advice(path: &Path) -> Option<Advice> {
+fn unsynchronized_batch_advice(path: &Path) -> Option<Advice> {
     let total_ms = path.waiting_ms() + path.network_ms();
     let wait_count = path
         .hops
@@ -324,7 +324,7 @@ fn kafka_advice(traffic: &Traffic) -> Option<Advice> {
     ))
 }
 
-fn register_advice(traffic: &Traffic) -> Option<Advice> {
+fn txn_rw_register_advice(traffic: &Traffic) -> Option<Advice> {
     let per_op = traffic.per_op(traffic.messages - traffic.with_services);
     // More than half of the transactions contain a write and must be replicated. Without batching, the nodes therefore
     // send more than 0.5 messages per transaction, even if they send no acknowledgements.

@@ -168,8 +168,8 @@ impl ValueStats {
             receipts.contains_key(&(node, value)) || traced_values.was_read_on(node, value)
         };
         let is_incomplete = |&&value: &&i64| nodes.iter().any(|&node| !has_value(node, value));
-        let times = || origins.values().map(|origin| origin.at_us);
-        let span_us = times().max().unwrap_or(0) - times().min().unwrap_or(0);
+        let add_times = || origins.values().map(|origin| origin.at_us);
+        let span_us = add_times().max().unwrap_or(0) - add_times().min().unwrap_or(0);
         stats.has_retries = has_retries(messages, &traced_values.values_by_message);
         stats.values = origins.len();
         stats.per_second = (origins.len() - 1) as f64 * 1e6 / span_us.max(1) as f64;
@@ -186,7 +186,7 @@ impl ValueStats {
     /// Classifies the messages in arrival order, and adds each node's first receipt of a value to `receipts`.
     fn classify_deliveries<'a>(
         messages: &[Message<'a>],
-        values: &[Vec<i64>],
+        values_by_message: &[Vec<i64>],
         tree_links: usize,
         receipts: &mut Receipts<'a>,
     ) -> ValueStats {
@@ -202,7 +202,7 @@ impl ValueStats {
         let mut empty_replies = 0.0;
         for (at_us, index) in arrivals {
             let Message { row, is_reply, .. } = messages[index];
-            let values = &values[index];
+            let values = &values_by_message[index];
             if values.is_empty() {
                 if is_reply {
                     empty_replies += 1.0;

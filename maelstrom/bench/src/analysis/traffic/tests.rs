@@ -57,13 +57,13 @@ impl LogBuilder {
     }
 
     /// Logs a client's request to broadcast `value`.
-    fn add(&mut self, at_ms: i64, node: &str, value: i64) {
+    fn broadcast(&mut self, at_ms: i64, node: &str, value: i64) {
         let body = json!({ "type": "broadcast", "message": value });
         self.send(at_ms, ["c1", node], body, Some(0));
     }
 
     /// Logs a node's reply to a client's read.
-    fn read(&mut self, at_ms: i64, node: &str, values: impl Iterator<Item = i64>) {
+    fn read_ok(&mut self, at_ms: i64, node: &str, values: impl Iterator<Item = i64>) {
         let body = json!({ "type": "read_ok", "messages": values.collect::<Vec<_>>() });
         self.send(at_ms, [node, "c1"], body, Some(0));
     }
@@ -80,7 +80,7 @@ fn simulate_flooding(links: &[(usize, usize)], body: impl Fn(i64) -> Json) -> Lo
     let mut log = LogBuilder::default();
     let name = |node: usize| format!("n{node}");
     for value in 0..VALUE_COUNT {
-        log.add(20 * value, "n0", value);
+        log.broadcast(20 * value, "n0", value);
         let mut reached_nodes = BTreeSet::from([0]);
         let mut senders = VecDeque::from([(0, 0, 20 * value)]);
         while let Some((node, parent, at_ms)) = senders.pop_front() {
@@ -94,7 +94,7 @@ fn simulate_flooding(links: &[(usize, usize)], body: impl Fn(i64) -> Json) -> Lo
         }
     }
     for &(_, node) in links {
-        log.read(9000, &name(node), 0..VALUE_COUNT);
+        log.read_ok(9000, &name(node), 0..VALUE_COUNT);
     }
     log
 }
@@ -103,8 +103,8 @@ fn gossip_body(value: i64) -> Json {
     json!({ "type": "gossip", "value": value, "epoch": 0 })
 }
 
-fn advised_step(traffic: &Traffic, limit_ms: Option<f64>) -> Option<&'static str> {
-    advise(traffic, "broadcast", limit_ms).map(|advice| advice.step)
+fn advised_step(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<&'static str> {
+    advise(traffic, "broadcast", max_latency_ms).map(|advice| advice.step)
 }
 
 const LINE_TOPOLOGY: [(usize, usize); 3] = [(0, 1), (1, 2), (2, 3)];
@@ -124,7 +124,7 @@ fn mesh_flooding_gets_star_advice() {
 }
 
 #[test]
-fn tree_gets_batching_advice_unless_its_path_is_too_slow() {
+fn line_topology_gets_batching_or_star_advice_depending_on_latency_limit() {
     let traffic = simulate_flooding(&LINE_TOPOLOGY, gossip_body).traffic("broadcast");
     let path = traffic.values.as_ref().unwrap().slowest.as_ref().unwrap();
     assert_eq!(
@@ -137,7 +137,7 @@ fn tree_gets_batching_advice_unless_its_path_is_too_slow() {
 }
 
 #[test]
-fn values_are_found_in_any_plain_encoding() {
+fn values_are_traced_in_any_json_structure() {
     let encodings: [fn(i64) -> Json; 4] = [
         |value| json!({ "set": { value.to_string(): true } }),
         |value| json!({ "by": { "n0": [value as f64] } }),
@@ -154,7 +154,7 @@ fn values_are_found_in_any_plain_encoding() {
 }
 
 #[test]
-fn encoded_values_are_reported_as_untraceable() {
+fn values_in_a_custom_encoding_are_untraceable() {
     let traffic = simulate_flooding(
         &LINE_TOPOLOGY,
         |value| json!({ "bits": format!("x{value}"), "round": value / 2 }),
@@ -170,7 +170,7 @@ fn simulate_batches(first_value: impl Fn(i64) -> i64, is_acknowledged: bool) -> 
     let mut log = LogBuilder::default();
     for batch in 0..VALUE_COUNT / 10 {
         let end = 10 * batch + 10;
-        (end - 10..end).for_each(|value| log.add(20 * value, "n1", value));
+        (end - 10..end).for_each(|value| log.broadcast(20 * value, "n1", value));
         let body =
             json!({ "type": "batch", "values": (first_value(batch)..end).collect::<Vec<_>>() });
         for (at_ms, endpoints) in [(20 * end, ["n1", "n0"]), (20 * end + 250, ["n0", "n2"])] {
@@ -181,12 +181,12 @@ fn simulate_batches(first_value: impl Fn(i64) -> i64, is_acknowledged: bool) -> 
             }
         }
     }
-    log.read(9000, "n2", 0..VALUE_COUNT);
+    log.read_ok(9000, "n2", 0..VALUE_COUNT);
     log.traffic("broadcast")
 }
 
 #[test]
-fn batched_run_gets_advice_on_remaining_waste() {
+fn batching_gets_rounds_advice_with_acks_and_timed_advice_without() {
     let acknowledged = simulate_batches(|batch| 10 * batch, true);
     let stats = acknowledged.values.as_ref().unwrap();
     let path = stats.slowest.as_ref().unwrap();
@@ -220,7 +220,7 @@ fn simulate_rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Tra
     let name = |node: i64| format!("n{node}");
     for round in 0..VALUE_COUNT / 10 {
         for value in 10 * round..10 * round + 10 {
-            log.add(500 * round, &name(value % 10 / 2), value);
+            log.broadcast(500 * round, &name(value % 10 / 2), value);
         }
         // n0 sends last, so that it can forward the values that it has received.
         for (node, at_ms) in [(1, 10), (2, 10), (3, 10), (4, 10), (0, 200)] {
@@ -230,7 +230,7 @@ fn simulate_rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Tra
             }
         }
     }
-    (0..5).for_each(|node| log.read(9000, &name(node), 0..VALUE_COUNT));
+    (0..5).for_each(|node| log.read_ok(9000, &name(node), 0..VALUE_COUNT));
     log.traffic("broadcast")
 }
 
@@ -250,7 +250,7 @@ fn all_to_all_batches_get_star_advice() {
 }
 
 #[test]
-fn star_with_duplicate_values_gets_no_star_advice() {
+fn star_topology_with_duplicates_gets_rounds_advice() {
     let traffic = simulate_rounds(|node, first_value| match node {
         0 => (1..5)
             .map(|dest| (dest, (first_value..first_value + 10).collect()))
@@ -290,7 +290,7 @@ fn omitted_zero_does_not_count_as_lost() {
 #[test]
 fn lost_value_gets_retry_advice_unless_the_node_already_retries() {
     let mut log = simulate_flooding(&LINE_TOPOLOGY, gossip_body);
-    log.add(9500, "n0", VALUE_COUNT);
+    log.broadcast(9500, "n0", VALUE_COUNT);
     log.send(9500, ["n0", "n1"], gossip_body(VALUE_COUNT), None);
     let traffic = log.traffic("broadcast");
     assert_eq!(traffic.values.as_ref().unwrap().incomplete, 1);
@@ -300,7 +300,7 @@ fn lost_value_gets_retry_advice_unless_the_node_already_retries() {
 }
 
 #[test]
-fn only_unanswered_requests_count_as_retried() {
+fn repeated_request_is_a_retry_only_before_its_reply() {
     let mut log = LogBuilder::default();
     let endpoints = ["n0", "n1"];
     log.send(0, endpoints, gossip_body(1), None);

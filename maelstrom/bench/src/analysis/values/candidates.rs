@@ -12,7 +12,7 @@ use super::encoding::{SEPARATOR, append_text, scalar_text};
 use super::{Field, ValueFields, ValueKind};
 
 /// The maximum length of a list that is treated as a tuple. An example of a tuple is the write `["w", 3, 7]`.
-const TUPLE_LEN_MAX: usize = 5;
+const MAX_TUPLE_LEN: usize = 5;
 
 /// A callback that takes a candidate's path and its text. Both are borrowed to avoid allocations, because the messages
 /// of one run can hold millions of values.
@@ -38,27 +38,27 @@ impl ValueFields<'_> {
 
     /// Calls `visit` for every candidate inside `value`. `path` is the location of `value` in its message.
     fn visit_candidates(&self, value: &Json, path: &str, visit: Visitor<'_>) {
-        let is_set = self.value_kind == ValueKind::Elements;
-        if !is_set {
-            visit_entries(value, path, visit);
+        let is_set_workload = self.value_kind == ValueKind::Elements;
+        if !is_set_workload {
+            visit_key_value_pairs(value, path, visit);
         }
         match value {
             Json::Object(entries) => {
                 for (name, value) in entries {
-                    if is_set {
+                    if is_set_workload {
                         visit(&format!("{path}{{}}"), name);
                     }
                     // Some objects are maps whose keys are clients' values or node names. Replace such a key with `*`
                     // in the path, so that all entries of the map share one path.
-                    let is_key = self.client_values.contains_key(name)
+                    let is_map_key = self.client_values.contains_key(name)
                         || self.table.endpoints.contains(name);
-                    let segment = if is_key { "*" } else { name };
+                    let segment = if is_map_key { "*" } else { name };
                     self.visit_candidates(value, &format!("{path}.{segment}"), visit);
                 }
             }
             // Treat a short list within a list as a tuple. Each position in the tuple is a separate field.
             Json::Array(items)
-                if is_set && path.ends_with("[]") && items.len() <= TUPLE_LEN_MAX =>
+                if is_set_workload && path.ends_with("[]") && items.len() <= MAX_TUPLE_LEN =>
             {
                 for (position, item) in items.iter().enumerate() {
                     self.visit_candidates(item, &format!("{path}.{position}"), visit);
@@ -70,7 +70,7 @@ impl ValueFields<'_> {
                     self.visit_candidates(item, &path, visit);
                 }
             }
-            scalar if is_set => {
+            scalar if is_set_workload => {
                 if let Some(text) = scalar_text(scalar) {
                     visit(path, &text);
                 }
@@ -82,10 +82,10 @@ impl ValueFields<'_> {
 
 /// Calls `visit` for every possible key-value pair among the direct children of `json`. Any child can be the pair's
 /// value. The key is either a sibling of that child, or the child's field name.
-fn visit_entries(value: &Json, path: &str, visit: Visitor<'_>) {
-    let children: Vec<(String, &Json)> = match value {
+fn visit_key_value_pairs(json: &Json, path: &str, visit: Visitor<'_>) {
+    let children: Vec<(String, &Json)> = match json {
         Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
-        Json::Array(items) if items.len() <= TUPLE_LEN_MAX => {
+        Json::Array(items) if items.len() <= MAX_TUPLE_LEN => {
             (0..).map(|index| index.to_string()).zip(items).collect()
         }
         _ => return,
@@ -97,20 +97,20 @@ fn visit_entries(value: &Json, path: &str, visit: Visitor<'_>) {
         let keys_from_other_fields = siblings.filter_map(|(sibling_name, key)| {
             scalar_text(key).map(|key| (format!("{path}.{sibling_name}.{name}"), key))
         });
-        let key_from_field_name = value
+        let key_from_field_name = json
             .is_object()
             .then(|| (format!("{path}{{}}"), name.clone()));
         // If the child is a list, pair the key with each of its elements.
         let values = child
             .as_array()
             .map_or(std::slice::from_ref(*child), Vec::as_slice);
-        for (field, mut entry) in keys_from_other_fields.chain(key_from_field_name) {
-            entry.push(SEPARATOR);
-            let key_length = entry.len();
+        for (pair_path, mut pair_text) in keys_from_other_fields.chain(key_from_field_name) {
+            pair_text.push(SEPARATOR);
+            let key_length = pair_text.len();
             for value in values {
-                entry.truncate(key_length);
-                if append_text(value, &mut entry) {
-                    visit(&field, &entry);
+                pair_text.truncate(key_length);
+                if append_text(value, &mut pair_text) {
+                    visit(&pair_path, &pair_text);
                 }
             }
         }

@@ -33,7 +33,7 @@ const SAMPLED_MESSAGES: usize = 40;
 
 /// The number of client values to trace in addition to the caller's values. The extra values can reveal fields in which
 /// the caller's values never occur.
-const REFERENCE_VALUES: usize = 6;
+const EXTRA_TRACED_VALUES: usize = 6;
 
 /// The number of elements that `for_set_workload` samples and traces. If a field carries 5% of all elements, a sample
 /// of this size reveals the field with a probability of 96%.
@@ -119,11 +119,15 @@ impl<'a> ValueFields<'a> {
             trusted_fields: BTreeSet::new(),
             has_no_server_messages: server_rows.is_empty(),
         };
-        let step = fields.client_values.len().div_ceil(REFERENCE_VALUES).max(1);
-        let reference_values = fields.client_values.keys().step_by(step);
-        let values: BTreeSet<String> = values.iter().chain(reference_values).cloned().collect();
-        let candidates = fields_of(&fields.find_occurrences(&server_rows, &values));
-        let (probes, refuted_fields) = fields.sample_fields(&server_rows, &candidates);
+        let step = fields
+            .client_values
+            .len()
+            .div_ceil(EXTRA_TRACED_VALUES)
+            .max(1);
+        let extra_values = fields.client_values.keys().step_by(step);
+        let values: BTreeSet<String> = values.iter().chain(extra_values).cloned().collect();
+        let candidate_fields = fields_of(&fields.find_occurrences(&server_rows, &values));
+        let (probes, refuted_fields) = fields.sample_fields(&server_rows, &candidate_fields);
         fields.traced_values = &values | &probes;
         fields.occurrences = fields.find_occurrences(&server_rows, &fields.traced_values);
         fields.trusted_fields = &fields_of(&fields.occurrences) - &refuted_fields;
@@ -228,13 +232,17 @@ impl<'a> ValueFields<'a> {
         fields: &BTreeSet<Field>,
     ) -> (BTreeSet<String>, BTreeSet<Field>) {
         let (mut probes, mut refuted_fields) = (BTreeSet::new(), BTreeSet::new());
-        let kinds: BTreeSet<usize> = fields.iter().map(|(kind, _)| *kind).collect();
-        for kind in kinds {
-            let rows_of_kind = server_rows.iter().copied();
-            let rows_of_kind = rows_of_kind.filter(|&row| self.table.rows[row].kind == kind);
-            let rows_of_kind: Vec<usize> = rows_of_kind.collect();
-            let step = rows_of_kind.len().div_ceil(SAMPLED_MESSAGES).max(1);
-            let values = rows_of_kind.iter().step_by(step);
+        let message_types: BTreeSet<usize> = fields
+            .iter()
+            .map(|(message_type, _)| *message_type)
+            .collect();
+        for message_type in message_types {
+            let rows_of_type = server_rows.iter().copied();
+            let rows_of_type =
+                rows_of_type.filter(|&row| self.table.rows[row].kind == message_type);
+            let rows_of_type: Vec<usize> = rows_of_type.collect();
+            let step = rows_of_type.len().div_ceil(SAMPLED_MESSAGES).max(1);
+            let values = rows_of_type.iter().step_by(step);
             let values = values.flat_map(|&row| self.candidate_values(row, |_| true));
             for (field, text) in values.filter(|(field, _)| fields.contains(field)) {
                 if !self.client_values.contains_key(&text) {
@@ -252,17 +260,17 @@ impl<'a> ValueFields<'a> {
     fn find_refuted_field(&self) -> Option<Field> {
         let rows = &self.table.rows;
         for text in self.occurrences.keys() {
-            let mut first_receipts = self.client_values.get(text).cloned().unwrap_or_default();
+            let mut first_received_us = self.client_values.get(text).cloned().unwrap_or_default();
             for (row, field) in self.trusted_occurrences(text) {
                 let message = &rows[row];
-                if first_receipts
+                if first_received_us
                     .get(&message.src)
                     .is_none_or(|&received_us| received_us > message.sent_us)
                 {
                     return Some(field.clone());
                 }
                 if let Some(received_us) = message.received_us {
-                    let earliest_us = first_receipts.entry(message.dest).or_insert(received_us);
+                    let earliest_us = first_received_us.entry(message.dest).or_insert(received_us);
                     *earliest_us = received_us.min(*earliest_us);
                 }
             }

@@ -72,13 +72,16 @@ impl ValueFields<'_> {
         // maps to the arrival time of the first message that delivered the value.
         let mut sightings_by_field: BTreeMap<&Field, BTreeMap<(&str, usize), i64>> =
             BTreeMap::new();
-        let mut values_by_field: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
+        let mut listed_values_by_field: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
         for value in &self.traced_values {
             for (row, field) in self.trusted_occurrences(value) {
                 let message = &self.table.rows[row];
                 // `field.1` is the field's path, such as `.seen[]`. A bracket or brace indicates a list or an object.
                 if field.1.contains(['[', '{']) && !is_reply(self.table, message) {
-                    values_by_field.entry(field).or_default().insert(value);
+                    listed_values_by_field
+                        .entry(field)
+                        .or_default()
+                        .insert(value);
                 }
                 let sighting_us = sightings
                     .get(value)
@@ -99,7 +102,7 @@ impl ValueFields<'_> {
         // only after a message loss, so their field may account for no sighting. Confirm such a field anyway if it
         // eventually carries most of the values. A list of counters does not meet that condition. Replies were skipped
         // above, because they list values only to acknowledge them.
-        let mut confirmed_fields: BTreeSet<Field> = values_by_field
+        let mut confirmed_fields: BTreeSet<Field> = listed_values_by_field
             .into_iter()
             .filter(|(_, values)| 2 * values.len() > self.traced_values.len())
             .map(|(field, _)| field.clone())

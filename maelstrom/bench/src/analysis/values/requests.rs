@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::ValueKind;
-use super::encoding::{element, entry, scalar_text};
+use super::encoding::{self, scalar_text};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
@@ -13,21 +13,21 @@ use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
 
 /// Returns the values that a request stores, encoded as strings. Each value is a set element or a key-value entry.
-fn added_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
+fn written_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
     let (f, value) = (&*request.f, &request.value);
     let written_entry = |micro_op: &Value| match micro_op.as_seq()? {
-        [name, key, value] if name.as_keyword() != Some("r") => entry(key, value),
+        [name, key, value] if name.as_keyword() != Some("r") => encoding::entry(key, value),
         _ => None,
     };
     let single_value = match (f, value.as_seq()) {
-        _ if value_kind == ValueKind::Elements => element(value),
+        _ if value_kind == ValueKind::Elements => encoding::element(value),
         ("txn" | "send", Some(micro_ops)) => {
             return micro_ops.iter().filter_map(written_entry).collect();
         }
-        ("write", Some([key, value])) => entry(key, value),
+        ("write", Some([key, value])) => encoding::entry(key, value),
         ("cas", Some([key, from_and_to])) => from_and_to
             .as_seq()
-            .and_then(|from_and_to| entry(key, from_and_to.last()?)),
+            .and_then(|from_and_to| encoding::entry(key, from_and_to.last()?)),
         _ => None,
     };
     single_value.into_iter().collect()
@@ -59,7 +59,7 @@ pub(super) fn client_values(
             continue;
         };
         let values = match row.operation.and_then(|index| history.get(index)) {
-            Some(request) if request.kind == Kind::Invoke => added_values(value_kind, request),
+            Some(request) if request.kind == Kind::Invoke => written_values(value_kind, request),
             None if value_kind == ValueKind::Elements => {
                 Vec::from_iter(element_added_by_message(table, row))
             }

@@ -110,18 +110,18 @@ mod tests {
         let mut rng = Seed(0).stream("keys");
         let mut pool = KeyPool::new(10, 1);
         let mut seen_keys: BTreeSet<u64> = (0..10).collect();
-        let (mut fresh_count, mut read_first_count) = (0, 0);
+        let (mut fresh_count, mut starts_with_read_count) = (0, 0);
         for _ in 0..4_000 {
             let access = pool.draw(&mut rng);
             if seen_keys.insert(access.key()) {
                 fresh_count += 1;
-                read_first_count += u32::from(matches!(access, Access::Read(_)));
+                starts_with_read_count += u32::from(matches!(access, Access::Read(_)));
             }
         }
-        let fraction = f64::from(read_first_count) / f64::from(fresh_count);
+        let fraction = f64::from(starts_with_read_count) / f64::from(fresh_count);
         assert!(
             (0.45..0.55).contains(&fraction),
-            "{read_first_count} of {fresh_count}"
+            "{starts_with_read_count} of {fresh_count}"
         );
     }
 

@@ -25,22 +25,21 @@ pub struct PinnedOperation {
 }
 
 impl PinnedOperation {
-    /// Converts an invocation from a history to a pinned operation. `threads` is the number of client threads in that
-    /// run.
+    /// Pins an invocation that was recorded in a run. `thread_count` is the number of client threads in that run.
     ///
     /// Returns `None` if the text format cannot represent the invocation fully, or if the text contains `;` or `'`. The
     /// text becomes part of a *replay token*, a command-line argument that reproduces the run. In a token, `;` is a
     /// delimiter, and `'` would end the shell's quoting.
     pub(crate) fn from_invocation(
         invocation: &Operation,
-        threads: usize,
+        thread_count: usize,
     ) -> Option<PinnedOperation> {
         let Process::Client(process) = invocation.process else {
             return None;
         };
         let pinned = PinnedOperation {
             at_ms: invocation.time.as_millis() as u64,
-            thread: (process % threads as u64) as usize,
+            thread: (process % thread_count as u64) as usize,
             f: invocation.f.to_string(),
             value: invocation.value.clone(),
         };

@@ -28,11 +28,12 @@ pub fn file_names(names: &[String]) -> Vec<String> {
 }
 
 /// Encodes one node name. If `keeps_uppercase` is false, capital letters are percent-encoded too.
-fn file_name(name: &str, allows_uppercase: bool) -> String {
+fn file_name(name: &str, keeps_uppercase: bool) -> String {
     let mut file_name = String::with_capacity(name.len());
     for (position, byte) in name.bytes().enumerate() {
-        let is_letter = byte.is_ascii_lowercase() || allows_uppercase && byte.is_ascii_uppercase();
-        let is_safe = is_letter || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
+        let is_kept_letter =
+            byte.is_ascii_lowercase() || keeps_uppercase && byte.is_ascii_uppercase();
+        let is_safe = is_kept_letter || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
         if is_safe || (byte == b'.' && position > 0) {
             file_name.push(char::from(byte));
         } else {
@@ -75,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn case_collisions_get_distinct_file_names() {
+    fn names_that_differ_only_in_case_get_distinct_file_names() {
         assert_eq!(file_names_of(&["n1", "N1", "N2"]), ["n1", "%4E1", "N2"]);
         assert_eq!(file_names_of(&["Ab", "aB"]), ["%41b", "a%42"]);
     }

@@ -206,7 +206,7 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn records_match_the_declared_function_names() {
+    fn history_entries_use_the_declared_function_names() {
         let nodes: Vec<String> = (0..5).map(|node| format!("n{node}")).collect();
         let mut rng = Seed(1).stream("nemesis");
         for spec in Faults::default().iter() {

@@ -12,6 +12,12 @@ use crate::net::FaultId;
 use crate::steering::Command;
 use crate::trace::Faults;
 
+/// The state transition that restarts a killed node.
+const RESTART: Transition = KILL[1];
+
+/// The state transition that resumes a paused node.
+const RESUME: Transition = PAUSE[1];
+
 /// The active faults that were started manually.
 #[derive(Default)]
 pub(super) struct ManualFaults {
@@ -20,7 +26,7 @@ pub(super) struct ManualFaults {
     /// The links that are cut.
     blocked: Blocked,
     /// The ID of the network fault that cuts the links in `blocked`, or `None` if there is no partition.
-    cut: Option<FaultId>,
+    partition_id: Option<FaultId>,
     loss: Option<Box<dyn Fault>>,
     duplication: Option<Box<dyn Fault>>,
     delays: Option<Box<dyn Fault>>,
@@ -36,9 +42,9 @@ impl ManualFaults {
     ) -> Vec<FaultRecord> {
         match command {
             Command::Kill { node } => self.stop_node(node, KILL, cx),
-            Command::Restart { node } => self.recover_node(node_index(node, cx), KILL[1], cx),
+            Command::Restart { node } => self.recover_node(node_index(node, cx), RESTART, cx),
             Command::Pause { node } => self.stop_node(node, PAUSE, cx),
-            Command::Resume { node } => self.recover_node(node_index(node, cx), PAUSE[1], cx),
+            Command::Resume { node } => self.recover_node(node_index(node, cx), RESUME, cx),
             Command::Cut { groups, one_way } => self.cut_between_groups(groups, *one_way, cx),
             Command::Lose { share: probability } => {
                 replace_fault(&mut self.loss, *probability, Loss::of(*probability), cx)
@@ -73,10 +79,8 @@ impl ManualFaults {
         for fault in faults.in_force() {
             let nodes = fault.nodes.iter().map(node_index);
             match &*fault.name {
-                "kill" => self.stopped_nodes.extend(nodes.map(|node| (node, KILL[1]))),
-                "pause" => self
-                    .stopped_nodes
-                    .extend(nodes.map(|node| (node, PAUSE[1]))),
+                "kill" => self.stopped_nodes.extend(nodes.map(|node| (node, RESTART))),
+                "pause" => self.stopped_nodes.extend(nodes.map(|node| (node, RESUME))),
                 _ => {}
             }
             for (receiver, senders) in &fault.blocked {
@@ -85,13 +89,13 @@ impl ManualFaults {
             }
         }
         if !self.blocked.is_empty() {
-            self.cut = Some(cut_links(&self.blocked, cx).0);
+            self.partition_id = Some(cut_links(&self.blocked, cx).0);
         }
         let is_active = |name: &str| faults.in_force().any(|fault| fault.name == name);
-        let active_random_faults = RANDOM_FAULTS
+        let faults_to_stop = NON_PARTITION_FAULTS
             .into_iter()
             .filter(|(name, _)| is_active(name));
-        let stop_records = active_random_faults.map(|(_, f)| FaultRecord {
+        let stop_records = faults_to_stop.map(|(_, f)| FaultRecord {
             f,
             request: Value::Nil,
             result: manual_marker(),
@@ -104,7 +108,7 @@ impl ManualFaults {
         let mut records = self.heal_network(cx);
         let (killed, paused): (Vec<_>, Vec<_>) = std::mem::take(&mut self.stopped_nodes)
             .into_iter()
-            .partition(|(_, (f, ..))| *f == KILL[1].0);
+            .partition(|(_, (f, ..))| *f == RESTART.0);
         for (node, transition) in killed.into_iter().chain(paused) {
             records.extend(self.recover_node(node, transition, cx));
         }
@@ -161,10 +165,10 @@ impl ManualFaults {
                 blocked.extend(&senders);
             }
         }
-        let (cut, result) = cut_links(&self.blocked, cx);
+        let (partition_id, result) = cut_links(&self.blocked, cx);
         let mut records = Vec::new();
         // A changed partition is recorded as the end of the old partition and the start of a new one.
-        if let Some(previous) = self.cut.replace(cut) {
+        if let Some(previous) = self.partition_id.replace(partition_id) {
             cx.faults.borrow_mut().remove(previous);
             records.push(heal_record());
         }
@@ -180,8 +184,8 @@ impl ManualFaults {
     fn heal_network(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.blocked.clear();
         let mut records = Vec::new();
-        if let Some(cut) = self.cut.take() {
-            cx.faults.borrow_mut().remove(cut);
+        if let Some(partition_id) = self.partition_id.take() {
+            cx.faults.borrow_mut().remove(partition_id);
             records.push(heal_record());
         }
         for fault in [&mut self.loss, &mut self.duplication, &mut self.delays] {
@@ -191,9 +195,8 @@ impl ManualFaults {
     }
 }
 
-/// All network faults except partitions. Each pair holds a fault's name and the `:f` of the history entry that stops
-/// the fault.
-const RANDOM_FAULTS: [(&str, &str); 4] = [
+/// Each pair holds the name of a network fault and the `:f` of the history entry that stops the fault.
+const NON_PARTITION_FAULTS: [(&str, &str); 4] = [
     ("delays", "stop-delays"),
     ("duplication", "stop-duplication"),
     ("latency spike", "stop-latency-spike"),

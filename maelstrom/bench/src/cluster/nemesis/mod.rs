@@ -261,6 +261,7 @@ impl fmt::Display for Schedule {
 pub struct Nemesis {
     schedules: Vec<Schedule>,
     manual_faults: ManualFaults,
+    /// The fault starts that are performed. All other starts are skipped.
     kept_starts: Kept,
     start_count: u64,
 }

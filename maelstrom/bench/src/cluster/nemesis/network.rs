@@ -55,7 +55,7 @@ struct AllLinksFault {
 
 impl AllLinksFault {
     /// Returns the operation names (Jepsen's `:f`) that the history uses for starting and for stopping the fault.
-    fn function_names(&self) -> [&'static str; 2] {
+    fn operation_names(&self) -> [&'static str; 2] {
         match self.fault {
             LinkFault::Loss(_) => ["start-loss", "stop-loss"],
             LinkFault::Duplication(_) => ["start-duplication", "stop-duplication"],
@@ -82,14 +82,14 @@ impl Fault for AllLinksFault {
             LinkFault::Delay { probability, .. } => probability.into(),
             LinkFault::LatencyFactor(factor) => factor.into(),
         };
-        fault_record(self.function_names()[0], parameter)
+        fault_record(self.operation_names()[0], parameter)
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         if let Some(id) = self.id.take() {
             cx.faults.borrow_mut().remove(id);
         }
-        fault_record(self.function_names()[1], Value::Nil)
+        fault_record(self.operation_names()[1], Value::Nil)
     }
 
     fn name(&self) -> String {

@@ -198,7 +198,7 @@ impl LinkGraph {
 pub struct Partition {
     kinds: Vec<PartitionKind>,
     /// The ID of the network fault that cuts the links, or `None` while the partition is not active.
-    cut: Option<FaultId>,
+    fault_id: Option<FaultId>,
 }
 
 impl Partition {
@@ -206,7 +206,7 @@ impl Partition {
     pub fn of(kinds: impl Into<Vec<PartitionKind>>) -> Partition {
         Partition {
             kinds: kinds.into(),
-            cut: None,
+            fault_id: None,
         }
     }
 
@@ -242,9 +242,9 @@ impl Fault for Partition {
             cx.warnings.push(text);
         }
         let blocked = kind.sample(cx.nodes.len(), cx.rng);
-        let (cut, result) = cut_links(&blocked, cx);
-        if let Some(previous_cut) = self.cut.replace(cut) {
-            cx.faults.borrow_mut().remove(previous_cut);
+        let (fault_id, result) = cut_links(&blocked, cx);
+        if let Some(previous_id) = self.fault_id.replace(fault_id) {
+            cx.faults.borrow_mut().remove(previous_id);
         }
         FaultRecord {
             f: "start-partition",
@@ -254,8 +254,8 @@ impl Fault for Partition {
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
-        if let Some(cut) = self.cut.take() {
-            cx.faults.borrow_mut().remove(cut);
+        if let Some(fault_id) = self.fault_id.take() {
+            cx.faults.borrow_mut().remove(fault_id);
         }
         heal_record()
     }
@@ -280,15 +280,15 @@ pub(super) fn cut_links(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, V
         .map(|(node, blocked_senders)| (name(node), Value::set(blocked_senders.iter().map(name))));
     let blocked_edn = Value::Map(blocked_edn.collect());
     let endpoint = |node: &usize| EndpointId::of_node(*node);
-    let cut = blocked.iter().map(|(node, blocked_senders)| {
+    let blocked_endpoints = blocked.iter().map(|(node, blocked_senders)| {
         (
             endpoint(node),
             blocked_senders.iter().map(endpoint).collect(),
         )
     });
-    let cut = cx.faults.borrow_mut().cut(cut.collect());
+    let fault_id = cx.faults.borrow_mut().cut(blocked_endpoints.collect());
     (
-        cut,
+        fault_id,
         Value::Vector([Value::keyword("isolated"), blocked_edn].into()),
     )
 }
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn every_node_in_a_ring_hears_a_different_majority() {
+    fn every_node_in_a_ring_hears_a_majority() {
         for node_count in [3, 5, 6, 7, 25] {
             for blocked in samples(PartitionKind::MajoritiesRing, node_count) {
                 for blocked_senders in blocked.values() {

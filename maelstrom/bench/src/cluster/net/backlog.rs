@@ -57,12 +57,15 @@ mod tests {
         for mut net in [new_net(), new_net().reordering(InFlight::default())] {
             let [a, b] = ["n0", "n1"].map(|name| net.register(name, Role::Node));
             let body: Body = "x".repeat(1 << 20).into();
-            let failed_at = (1..400).find(|_| {
+            let sends_until_error = (1..400).find(|_| {
                 net.send_for(None, Duration::ZERO, a, b, body.clone());
                 net.check_backlog().is_err()
             });
             // Each message is 1 MiB, so the 256th exceeds the limit. The backlog is measured every 32 messages.
-            assert!(matches!(failed_at, Some(256..=288)), "{failed_at:?}");
+            assert!(
+                matches!(sends_until_error, Some(256..=288)),
+                "{sends_until_error:?}"
+            );
         }
     }
 }

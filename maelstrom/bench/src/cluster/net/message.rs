@@ -115,18 +115,18 @@ pub struct ParsedLine<'a> {
 )]
 struct Envelope<'a> {
     /// A node may set a message ID. The network ignores it and assigns a new ID.
-    #[serde(borrow, default, deserialize_with = "deserialize_present")]
+    #[serde(borrow, default, deserialize_with = "deserialize_as_some")]
     id: Option<&'a RawValue>,
     #[serde(borrow)]
     src: Cow<'a, str>,
     #[serde(borrow)]
     dest: Cow<'a, str>,
-    #[serde(borrow, default, deserialize_with = "deserialize_present")]
+    #[serde(borrow, default, deserialize_with = "deserialize_as_some")]
     body: Option<&'a RawValue>,
 }
 
 /// Deserializes any value, including `null`, as `Some`. By default, Serde would treat a `null` field as missing.
-fn deserialize_present<'de, D: Deserializer<'de>>(
+fn deserialize_as_some<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Option<&'de RawValue>, D::Error> {
     Deserialize::deserialize(deserializer).map(Some)

@@ -375,13 +375,17 @@ impl Net {
         if !self.ready_messages.is_empty() {
             return Some(Duration::ZERO);
         }
-        let next_wake = self.wakeups.peek().map(|Reverse((at, _))| *at);
-        let next_due = self.in_flight.as_ref().and_then(InFlight::next_due);
-        let next_late_delivery = self.faults.borrow().dropped.next_due();
-        [next_wake, next_due, next_late_delivery]
-            .into_iter()
-            .flatten()
-            .min()
+        let next_pump_wakeup = self.wakeups.peek().map(|Reverse((at, _))| *at);
+        let next_in_flight_arrival = self.in_flight.as_ref().and_then(InFlight::next_due);
+        let next_dropped_message_arrival = self.faults.borrow().dropped.next_due();
+        [
+            next_pump_wakeup,
+            next_in_flight_arrival,
+            next_dropped_message_arrival,
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// Returns the next message that has arrived by `now`, with its receiver.

@@ -68,7 +68,7 @@ fn client_request_waits_behind_a_delayed_server_message() {
 }
 
 #[test]
-fn earliest_deadline_is_delivered_first() {
+fn message_with_earliest_deadline_is_dequeued_first() {
     let (mut net, [n0, n1, _, client]) = net();
     net.send(ms(0), n0, n1, "first".into());
     net.send(ms(50), n0, n1, "second".into());
@@ -78,7 +78,7 @@ fn earliest_deadline_is_delivered_first() {
 }
 
 #[test]
-fn sleep_is_rounded_down_to_whole_milliseconds() {
+fn receiver_rounds_its_sleep_down_to_whole_milliseconds() {
     let (mut net, [n0, n1, ..]) = net();
     net.send(us(0), n0, n1, "first".into());
     net.send(us(300), n0, n1, "second".into());
@@ -131,7 +131,7 @@ fn services_count_as_servers_and_clients_are_counted_separately() {
 }
 
 #[test]
-fn client_receives_only_while_it_waits() {
+fn client_receives_only_while_it_awaits_a_reply() {
     let (mut net, [n0, _, _, client]) = net();
     net.set_receiving(ms(0), client, false);
     net.send(ms(0), n0, client, "late".into());
@@ -173,7 +173,7 @@ fn message_is_delivered_once_across_two_restarts() {
 }
 
 #[test]
-fn removing_a_fault_keeps_others_of_its_kind_active() {
+fn removing_one_fault_leaves_the_other_faults_active() {
     let (mut net, [n0, n1, ..]) = net();
     let faults = net.faults();
     let total_loss = faults.borrow_mut().add(LinkFault::Loss(1.0));
@@ -192,7 +192,7 @@ fn removing_a_fault_keeps_others_of_its_kind_active() {
 }
 
 #[test]
-fn cut_ends_when_its_guard_is_dropped() {
+fn partition_ends_when_its_guard_is_dropped() {
     let (mut net, [n0, n1, ..]) = net();
     let cut = Cut::new(net.faults(), BTreeMap::from([(n1, BTreeSet::from([n0]))]));
     net.send(ms(0), n0, n1, "during".into());
@@ -215,8 +215,8 @@ fn loss_and_duplication_rates_match_their_probabilities() {
     let counts = faults.borrow().counts();
     assert!((400..600).contains(&counts.lost), "{counts:?}");
     assert!((80..180).contains(&counts.duplicated), "{counts:?}");
-    let copies = bodies.iter().filter(|body| *body == "x").count() as u64;
-    assert_eq!(copies, 1000 - counts.lost + counts.duplicated);
+    let delivered_count = bodies.iter().filter(|body| *body == "x").count() as u64;
+    assert_eq!(delivered_count, 1000 - counts.lost + counts.duplicated);
     assert_eq!(
         bodies.iter().filter(|body| *body == "y").count(),
         1000,
@@ -252,9 +252,9 @@ fn in_flight_messages_can_be_delivered_held_or_dropped() {
     for body in ["a", "b", "c"] {
         net.send(ms(0), n0, n1, body.into());
     }
-    let numbers: Vec<u64> = in_flight.list().iter().map(|(number, _)| *number).collect();
-    let [a, b, c] = numbers[..] else {
-        panic!("expected three messages in flight, found {numbers:?}");
+    let sequence_numbers: Vec<u64> = in_flight.list().iter().map(|(number, _)| *number).collect();
+    let [a, b, c] = sequence_numbers[..] else {
+        panic!("expected three messages in flight, found {sequence_numbers:?}");
     };
     assert!(in_flight.hold(a) && in_flight.drop_message(b) && in_flight.deliver(c));
     assert_eq!(arrivals(&mut net, ms(1)), ["c"]);
@@ -265,7 +265,7 @@ fn in_flight_messages_can_be_delivered_held_or_dropped() {
 }
 
 #[test]
-fn reordered_message_survives_a_receiver_restart() {
+fn reordering_net_delivers_message_that_is_due_after_a_restart() {
     let (mut net, [n0, n1, ..], _) = reordering_net();
     net.send(ms(0), n0, n1, "early".into());
     net.send(ms(50), n0, n1, "late".into());

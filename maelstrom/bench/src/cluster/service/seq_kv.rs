@@ -45,15 +45,15 @@ impl Service for SeqKv {
     fn handle(&mut self, requester: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json> {
         let request = Request::parse(body)?;
         let index = rng.random_range(self.index(requester)..=self.newest_state);
-        let stale_value = self.value(&request.key, self.retained_state(index));
-        let (response, written_value) = request.apply(stale_value);
-        let (index, response) = if written_value.is_none() || written_value.as_ref() == stale_value
-        {
-            (index, response)
-        } else {
-            let response = self.append_state(request);
-            (self.newest_state, response)
-        };
+        let sampled_value = self.value(&request.key, self.retained_state(index));
+        let (response, written_value) = request.apply(sampled_value);
+        let (index, response) =
+            if written_value.is_none() || written_value.as_ref() == sampled_value {
+                (index, response)
+            } else {
+                let response = self.append_state(request);
+                (self.newest_state, response)
+            };
         self.requester_indices.insert(requester.to_owned(), index);
         Some(response)
     }
@@ -75,7 +75,7 @@ impl SeqKv {
     /// Returns the value of a key in a retained state.
     fn value(&self, key: &Key, state: u64) -> Option<&Json> {
         let mut newest_first = self.versions.get(key)?.iter().rev();
-        let version = newest_first.find(|(first_state, _)| *first_state <= state);
+        let version = newest_first.find(|(writing_state, _)| *writing_state <= state);
         version.map(|(_, value)| value)
     }
 
@@ -103,7 +103,7 @@ impl SeqKv {
             let versions = versions.expect("a key that was assigned has versions");
             while versions
                 .get(1)
-                .is_some_and(|(first_state, _)| *first_state <= oldest_state)
+                .is_some_and(|(writing_state, _)| *writing_state <= oldest_state)
             {
                 versions.pop_front();
             }

@@ -63,7 +63,7 @@ impl<S: Service + Default> TestClient<S> {
 impl TestClient<LwwKv> {
     /// Creates a client of an `lww-kv` whose two replicas merge their data. The default `lww-kv` discards the result of
     /// every merge, as Maelstrom's does, so its replicas never converge.
-    fn merging(seed: u64) -> TestClient<LwwKv> {
+    fn with_merges(seed: u64) -> TestClient<LwwKv> {
         TestClient {
             service: LwwKv::new(Merges::Kept),
             ..TestClient::new(seed)
@@ -81,7 +81,7 @@ fn error_code(response: &Json) -> u64 {
 }
 
 #[test]
-fn all_returns_the_four_services() {
+fn there_are_four_built_in_services() {
     let names: Vec<_> = all(ServiceOptions::default())
         .into_iter()
         .map(|(name, _)| name)
@@ -208,8 +208,8 @@ fn lww_kv_replicas_never_converge() {
 
 #[test]
 fn lww_kv_merge_can_lose_an_acknowledged_write() {
-    let failing_seeds = (0..200).filter(|&seed| {
-        let mut kv = TestClient::merging(seed);
+    let seeds_with_lost_write = (0..200).filter(|&seed| {
+        let mut kv = TestClient::with_merges(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
         // Every request triggers a merge, so the replicas agree after many more requests.
@@ -218,31 +218,34 @@ fn lww_kv_merge_can_lose_an_acknowledged_write() {
         }
         kv.read("n0", "k") == json!(1)
     });
-    assert!(failing_seeds.count() > 0, "the second write always won");
+    assert!(
+        seeds_with_lost_write.count() > 0,
+        "the second write always won"
+    );
 }
 
 #[test]
-fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
+fn lww_kv_first_write_is_visible_only_on_the_replica_that_served_it() {
     // The store is empty before the write, so the write's merge has no effect. The read sees the value if and only if
     // the same replica serves both requests.
     for seed in 0..200 {
-        for mut kv in [TestClient::new(seed), TestClient::merging(seed)] {
+        for mut kv in [TestClient::new(seed), TestClient::with_merges(seed)] {
             // Predict the service's random choices with an identical generator. For each request, the service samples
             // three replicas: the source of a merge, the destination of that merge, and the replica that serves the
             // request.
-            let mut mirror_rng = Seed(seed).stream("service");
-            let mut sample = || mirror_rng.random_range(0..2usize);
-            let (_, _, writer) = (sample(), sample(), sample());
-            let (_, _, reader) = (sample(), sample(), sample());
+            let mut identical_rng = Seed(seed).stream("service");
+            let mut sample = || identical_rng.random_range(0..2usize);
+            let (_, _, write_replica) = (sample(), sample(), sample());
+            let (_, _, read_replica) = (sample(), sample(), sample());
             kv.write("n0", "k", 7);
-            let expected = if reader == writer {
+            let expected = if read_replica == write_replica {
                 json!(7)
             } else {
                 json!(20)
             };
             assert_eq!(kv.read("n0", "k"), expected);
             assert_eq!(
-                mirror_rng.next_u32(),
+                identical_rng.next_u32(),
                 kv.rng.next_u32(),
                 "three samples per request"
             );

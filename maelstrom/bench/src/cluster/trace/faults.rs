@@ -111,10 +111,10 @@ impl FaultInterval {
 pub struct Faults {
     /// The intervals that later entries can still change. These belong to active faults, and to faults that were just
     /// repaired.
-    intervals: Vec<FaultInterval>,
+    changeable: Vec<FaultInterval>,
     /// The intervals that can no longer change. They are kept separately so that the cost of processing an entry does
     /// not grow with the length of the run.
-    completed: Vec<FaultInterval>,
+    finalized: Vec<FaultInterval>,
     /// The operation name (`:f`) and history index of the request that is waiting for its result, if any.
     pending_request: Option<(String, usize)>,
     /// For each fault kind, the number of starts minus the number of repairs.
@@ -128,13 +128,13 @@ impl Faults {
             return;
         }
         let request = self.pending_request.take().filter(|(f, _)| *f == entry.f);
-        let request = request.map(|(_, index)| index);
-        if request.is_none() {
+        let request_index = request.map(|(_, index)| index);
+        if request_index.is_none() {
             self.pending_request = Some((entry.f.to_string(), entry.index));
             let repaired = self
-                .intervals
+                .changeable
                 .extract_if(.., |fault| fault.repair.is_some());
-            self.completed.extend(repaired);
+            self.finalized.extend(repaired);
         }
         let fault_name = |matches_kind: fn(&FaultKind, &str) -> bool, prefix| {
             let kind = IRREGULAR_KINDS
@@ -145,16 +145,16 @@ impl Faults {
                 .or_else(name_from_prefix)
         };
         if let Some(name) = fault_name(|(_, start, _), f| *start == f, "start-") {
-            self.begin_fault(name.into(), entry, request.is_some());
+            self.begin_fault(name.into(), entry, request_index.is_some());
         } else if let Some(name) = fault_name(|(.., stop), f| *stop == f, "stop-") {
-            self.end_fault(&name, entry, request);
+            self.end_fault(&name, entry, request_index);
         }
     }
 
     fn begin_fault(&mut self, name: Cow<'static, str>, entry: &Operation, is_result: bool) {
         if !is_result {
             *self.active_counts.entry(name.to_string()).or_default() += 1;
-            self.intervals.push(FaultInterval {
+            self.changeable.push(FaultInterval {
                 name,
                 index: entry.index,
                 repair: None,
@@ -166,7 +166,7 @@ impl Faults {
                 place: String::new(),
             });
         }
-        if let Some(latest_fault) = self.intervals.last_mut() {
+        if let Some(latest_fault) = self.changeable.last_mut() {
             latest_fault.set_effect(&entry.value);
         }
         // A node that is killed is no longer paused.
@@ -175,19 +175,19 @@ impl Faults {
         }
     }
 
-    /// Processes an entry that repairs the fault `name`. If `entry` is a result, `request` is the index of the matching
-    /// request entry. If `entry` is itself the request, `request` is `None`.
-    fn end_fault(&mut self, name: &str, entry: &Operation, request: Option<usize>) {
+    /// Processes an entry that repairs the fault `name`. If `entry` is a result, `request_index` is the index of the
+    /// matching request entry. If `entry` is itself the request, `request_index` is `None`.
+    fn end_fault(&mut self, name: &str, entry: &Operation, request_index: Option<usize>) {
         // Kills and pauses end separately for each node, because one node can be restarted or resumed while others are
         // still stopped.
-        let targets_nodes = |fault: &FaultInterval| {
-            let is_stopped = ["kill", "pause"].contains(&name) && !fault.nodes.is_empty();
-            fault.name == name && fault.repair.is_none() && is_stopped
+        let is_active_kill_or_pause = |fault: &FaultInterval| {
+            let stops_nodes = ["kill", "pause"].contains(&name) && !fault.nodes.is_empty();
+            fault.name == name && fault.repair.is_none() && stops_nodes
         };
-        if self.intervals.iter().any(targets_nodes) {
+        if self.changeable.iter().any(is_active_kill_or_pause) {
             return self.end_for_nodes(name, &affected_nodes(&entry.value), entry);
         }
-        if request.is_none() {
+        if request_index.is_none() {
             // A repair entry does not say which fault it repairs. If several faults of one kind overlap, they all end
             // at the last repair.
             let active_count = self.active_counts.entry(name.to_owned()).or_default();
@@ -197,8 +197,11 @@ impl Faults {
             }
         }
         // The request entry ends the active faults provisionally. The result entry then sets their final end time.
-        let faults = self.intervals.iter_mut().filter(|fault| fault.name == name);
-        for fault in faults.filter(|fault| fault.repair == request) {
+        let faults = self
+            .changeable
+            .iter_mut()
+            .filter(|fault| fault.name == name);
+        for fault in faults.filter(|fault| fault.repair == request_index) {
             (fault.repair, fault.to) = (Some(entry.index), entry.time);
         }
     }
@@ -207,7 +210,7 @@ impl Faults {
     /// split in two, and the part for those other nodes stays active.
     fn end_for_nodes(&mut self, name: &str, nodes: &[String], entry: &Operation) {
         let mut ended_intervals = Vec::new();
-        self.intervals.retain_mut(|fault| {
+        self.changeable.retain_mut(|fault| {
             let repaired = fault.nodes.iter().filter(|node| nodes.contains(node));
             let repaired: Vec<String> = repaired.cloned().collect();
             if fault.name != name || fault.repair.is_some() || repaired.is_empty() {
@@ -224,25 +227,27 @@ impl Faults {
             });
             !fault.nodes.is_empty()
         });
-        self.intervals.extend(ended_intervals);
+        self.changeable.extend(ended_intervals);
     }
 
     /// Returns the active faults.
     pub fn in_force(&self) -> impl Iterator<Item = &FaultInterval> {
-        self.intervals.iter().filter(|fault| fault.repair.is_none())
+        self.changeable
+            .iter()
+            .filter(|fault| fault.repair.is_none())
     }
 
     /// Returns all intervals so far, sorted by kind and then by time. The intervals of active faults end at `end`.
     pub fn intervals(mut self, end: Duration) -> Vec<FaultInterval> {
-        self.completed.append(&mut self.intervals);
-        for fault in &mut self.completed {
+        self.finalized.append(&mut self.changeable);
+        for fault in &mut self.finalized {
             fault.to = fault.to.min(end.max(fault.from));
         }
-        self.completed.sort_by_key(|fault| {
+        self.finalized.sort_by_key(|fault| {
             let rank = COLORS.iter().position(|(name, _)| *name == fault.name);
             (rank.unwrap_or(COLORS.len()), fault.index, fault.to)
         });
-        self.completed
+        self.finalized
     }
 }
 
@@ -339,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn fault_lasts_from_the_request_to_the_repair() {
+    fn fault_lasts_from_start_request_to_repair_result() {
         let history = history(
             "nemesis info start-partition :one
              nemesis info start-partition [:isolated {\"n1\" #{\"n2\"}}]
@@ -376,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn repaired_faults_are_not_rescanned() {
+    fn repaired_faults_do_not_stay_in_the_changeable_list() {
         let round = "nemesis info start-partition :one
                      nemesis info start-partition [:isolated {}]
                      nemesis info stop-partition nil
@@ -385,13 +390,13 @@ mod tests {
         let mut faults = Faults::default();
         for entry in history.iter() {
             faults.observe(entry);
-            assert!(faults.intervals.len() <= 1);
+            assert!(faults.changeable.len() <= 1);
         }
         let intervals = faults.intervals(history.end());
         let repairs: Vec<_> = intervals.iter().map(|fault| fault.repair).collect();
         // The last of a round's four entries is the result of `stop-partition`.
-        let results: Vec<_> = (0..100).map(|round| Some(4 * round + 3)).collect();
-        assert_eq!(repairs, results);
+        let expected_repairs: Vec<_> = (0..100).map(|round| Some(4 * round + 3)).collect();
+        assert_eq!(repairs, expected_repairs);
     }
 
     #[test]

@@ -297,15 +297,15 @@ impl MessageTable {
     /// process's own endpoint, such as `c3`. The second map gives the last node that the process contacted.
     pub fn ends_of_processes(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
-        let (mut requests, rows) = (BTreeMap::new(), self.rows.iter());
+        let (mut endpoints_by_process, rows) = (BTreeMap::new(), self.rows.iter());
         for row in rows.filter(|row| roles[row.src] == EndpointRole::Client) {
             let operation = row.operation.and_then(|index| history.get(index));
             if let Some(Process::Client(process)) = operation.map(|op| op.process) {
-                requests.insert(process, self.ends(row));
+                endpoints_by_process.insert(process, self.ends(row));
             }
         }
         [0, 1].map(|end| {
-            requests
+            endpoints_by_process
                 .iter()
                 .map(|(process, ends)| (*process, ends[end]))
                 .collect()

@@ -224,7 +224,7 @@ impl StateLog {
         let mut state = LatestState::default();
         for report in earlier_reports[last_full_index..]
             .iter()
-            .filter(|entry| entry.node == node)
+            .filter(|report| report.node == node)
         {
             report.update.apply_to(&mut state);
         }
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn growing_sets_round_trip_in_linear_space() {
+    fn growing_sets_are_stored_in_linear_space_and_read_back_unchanged() {
         let states: Vec<NodeState> = (0..2000)
             .map(|step| NodeState {
                 at_us: step - 5,

@@ -23,14 +23,14 @@ pub(super) fn header(version: u64) -> String {
 /// `quota` limits the number and the total size of the entries, and reading stops early if the quota runs out. The
 /// function returns the unused part of the quota. An incomplete last line is ignored.
 ///
-/// `entry_name` is what error messages call the entries, such as "states".
+/// `plural_noun` is what error messages call the entries, such as "states".
 ///
 /// # Errors
 ///
 /// Returns an error if the file cannot be read, has a malformed line, or has a version above `latest_version`.
 pub(super) fn read(
     mut file: impl BufRead,
-    entry_name: &str,
+    plural_noun: &str,
     latest_version: u64,
     mut quota: Quota,
     mut parse_entry: impl FnMut(&str) -> serde_json::Result<usize>,
@@ -39,14 +39,14 @@ pub(super) fn read(
     let mut line_number = 0;
     while !quota.is_exhausted()
         && read_record_line(&mut file, &mut line)
-            .with_context(|| format!("reading the {entry_name}"))?
+            .with_context(|| format!("reading the {plural_noun}"))?
     {
         line_number += 1;
         let result = if line_number == 1 {
             match serde_json::from_str(&line) {
                 Ok(Header { version }) if version > latest_version => {
                     bail!(
-                        "this Eddy reads {entry_name} up to version {latest_version}, but the file's version is \
+                        "this Eddy reads {plural_noun} up to version {latest_version}, but the file's version is \
                          {version}"
                     )
                 }

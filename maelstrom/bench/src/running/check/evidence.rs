@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_operations_are_reported() {
+    fn operations_of_another_workload_are_reported() {
         let report = problems("0 invoke txn []\n0 ok txn []", &GSet);
         assert!(
             report.contains("called txn") && report.contains("add, read"),
@@ -154,15 +154,19 @@ mod tests {
         );
         assert!(report.starts_with("2 of 3 requests"), "{report}");
         assert!(report.contains("outcome: no reply came."), "{report}");
-        let crashed_add = "0 invoke add 1\n0 info add 1 :error [:crash \"KeyError\"]\n";
-        let report = problems(&[answered_read, crashed_add, crashed_add].concat(), &GSet);
+        let add_with_error_reply = "0 invoke add 1\n0 info add 1 :error [:crash \"KeyError\"]\n";
+        let report = problems(
+            &[answered_read, add_with_error_reply, add_with_error_reply].concat(),
+            &GSet,
+        );
         assert!(report.contains("the replies were errors"), "{report}");
     }
 
     #[test]
-    fn final_phase_without_any_answer_is_insufficient() {
+    fn final_phase_without_a_successful_read_is_insufficient() {
         let add = "0 invoke add 1\n0 ok add 1\n";
-        let read = |end| format!("0 invoke read nil :final? true\n0 {end} :final? true\n");
+        let read =
+            |completion| format!("0 invoke read nil :final? true\n0 {completion} :final? true\n");
         assert_eq!(problems(&[add, &read("ok read 1")].concat(), &GCounter), "");
         let failed_final_read = [add, add, &read("fail read nil")].concat();
         let report = problems(&failed_final_read, &GCounter);
@@ -170,8 +174,8 @@ mod tests {
             report.starts_with("none of the 1 requests of the final"),
             "{report}"
         );
-        let one_of_two = failed_final_read + &read("ok read 2");
-        assert_eq!(problems(&one_of_two, &GCounter), "");
+        let one_failed_and_one_ok_read = failed_final_read + &read("ok read 2");
+        assert_eq!(problems(&one_failed_and_one_ok_read, &GCounter), "");
     }
 
     #[test]

@@ -26,7 +26,7 @@ pub(super) fn add_node_names(text: &str, settings: &Settings, clients: &ClientNa
 fn add_node_names_to_line(line: &str, settings: &Settings, clients: &ClientNames) -> String {
     let mut mentioned_processes = Vec::new();
     let mut text = String::with_capacity(line.len());
-    let (mut consumed_bytes, mut is_singular) = (0, false);
+    let (mut consumed_bytes, mut follows_singular_noun) = (0, false);
     for part in parts(line) {
         consumed_bytes += part.text().len();
         let Part::Process(process) = part else {
@@ -36,7 +36,7 @@ fn add_node_names_to_line(line: &str, settings: &Settings, clients: &ClientNames
                 other => other.text(),
             });
             if let Part::ProcessNoun(noun) = part {
-                is_singular = noun == "process";
+                follows_singular_noun = noun == "process";
             }
             continue;
         };
@@ -46,7 +46,7 @@ fn add_node_names_to_line(line: &str, settings: &Settings, clients: &ClientNames
         let node = number.and_then(|process| settings.node_of(process));
         let node = node.filter(|node| {
             let is_already_named = line[consumed_bytes..].starts_with(&format!(" on {node}"));
-            is_singular && !is_already_named && !mentioned_processes.contains(&process)
+            follows_singular_noun && !is_already_named && !mentioned_processes.contains(&process)
         });
         if let Some(node) = node {
             text.push_str(" on ");
@@ -63,7 +63,7 @@ mod tests {
     use crate::workload::Echo;
 
     #[test]
-    fn first_process_mention_includes_node() {
+    fn first_mention_of_a_client_names_its_node() {
         let nodes = ["n0", "n1"].map(str::to_owned).to_vec();
         let settings = Settings::new(&Echo, nodes);
         for (text, expected) in [

@@ -43,29 +43,29 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     let outages = |node: usize| outages(&faults, &settings.nodes[node]);
     let end = history.end();
     let nodes = 0..settings.nodes.len();
-    let mut nodes: Vec<Silence> = nodes.map(|node| new_silence(node, None)).collect();
+    let mut silences: Vec<Silence> = nodes.map(|node| new_silence(node, None)).collect();
     for (invocation, completion) in history.pairs() {
         let Process::Client(process) = invocation.process else {
             continue;
         };
         let thread = process.checked_rem(settings.concurrency as u64);
-        let node = (thread.unwrap_or(0) as usize).checked_rem(nodes.len());
-        let node = node.map(|node| &mut nodes[node]);
+        let node = (thread.unwrap_or(0) as usize).checked_rem(silences.len());
+        let silence = node.map(|node| &mut silences[node]);
         // Skip the functions in `NEVER_OK`, such as `crash`, which by design never succeed.
-        let Some(node) = node.filter(|_| !NEVER_OK.contains(&&*invocation.f)) else {
+        let Some(silence) = silence.filter(|_| !NEVER_OK.contains(&&*invocation.f)) else {
             continue;
         };
         let ended_at = completion.map_or(end, |completion| completion.time);
         match completion.filter(|completion| is_answered(completion)) {
-            Some(answer) if node.last_reply_at <= Some(answer.time) => {
-                *node = new_silence(node.node, Some(answer.time));
+            Some(answer) if silence.last_reply_at <= Some(answer.time) => {
+                *silence = new_silence(silence.node, Some(answer.time));
             }
             Some(_) => {}
-            None if outages(node.node).any(|outage| outage.overlaps(invocation.time, ended_at)) => {
-            }
-            None if node.last_reply_at <= Some(invocation.time) => {
-                node.unanswered_count += 1;
-                node.includes_final_phase |= invocation.is_final();
+            None if outages(silence.node)
+                .any(|outage| outage.overlaps(invocation.time, ended_at)) => {}
+            None if silence.last_reply_at <= Some(invocation.time) => {
+                silence.unanswered_count += 1;
+                silence.includes_final_phase |= invocation.is_final();
             }
             None => {}
         }
@@ -75,16 +75,16 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         end.saturating_sub(since + downtime.sum())
     };
     let has_final_phase = history.clients().any(Operation::is_final);
-    nodes.retain(|node| {
+    silences.retain(|silence| {
         if has_final_phase {
-            node.includes_final_phase
+            silence.includes_final_phase
         } else {
-            let silent_for = uptime_since(node.node, node.last_reply_at.unwrap_or_default());
-            let is_long = silent_for * 2 >= uptime_since(node.node, Duration::ZERO);
-            is_long && node.unanswered_count >= MIN_UNANSWERED
+            let silent_for = uptime_since(silence.node, silence.last_reply_at.unwrap_or_default());
+            let is_long = silent_for * 2 >= uptime_since(silence.node, Duration::ZERO);
+            is_long && silence.unanswered_count >= MIN_UNANSWERED
         }
     });
-    nodes
+    silences
 }
 
 /// Returns the intervals during which a node was killed or paused.
@@ -173,26 +173,29 @@ mod tests {
     fn killed_or_paused_node_is_not_silent() {
         let timeouts = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
         for (fault, repair) in [("kill", "start"), ("pause", "resume")] {
-            let entry = |f: &str, node: &str| {
+            let nemesis_entries = |f: &str, node: &str| {
                 format!("nemesis info {f} nil\nnemesis info {f} {{\"{node}\" :done}}\n")
             };
-            let run = |node: &str| {
+            let history_with_fault_on = |node: &str| {
                 [
                     ANSWERED_ADDS,
-                    &entry(fault, node),
+                    &nemesis_entries(fault, node),
                     &timeouts,
-                    &entry(repair, node),
+                    &nemesis_entries(repair, node),
                 ]
                 .concat()
             };
-            assert!(silence_reports(&run("n0")).is_empty(), "{fault}");
+            assert!(
+                silence_reports(&history_with_fault_on("n0")).is_empty(),
+                "{fault}"
+            );
             assert_eq!(
-                silence_reports(&run("n1")).len(),
+                silence_reports(&history_with_fault_on("n1")).len(),
                 1,
                 "{fault} of another node"
             );
             assert_eq!(
-                silence_reports(&(run("n0") + &timeouts)).len(),
+                silence_reports(&(history_with_fault_on("n0") + &timeouts)).len(),
                 1,
                 "after the {fault}"
             );

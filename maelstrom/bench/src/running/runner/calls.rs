@@ -56,7 +56,7 @@ impl Calls {
         let call = self
             .by_client
             .remove(&client)
-            .expect("only a pending call ends");
+            .expect("the client has a pending call");
         self.by_deadline.remove(&(call.deadline, client));
         if matches!(call.purpose, Purpose::Init) {
             self.init_clients.remove(&call.node);
@@ -66,7 +66,7 @@ impl Calls {
 
     fn set_deadline(&mut self, client: EndpointId, deadline: Duration) {
         let call = self.by_client.get_mut(&client);
-        let call = call.expect("only a pending call has a deadline");
+        let call = call.expect("the client has a pending call");
         self.by_deadline.remove(&(call.deadline, client));
         call.deadline = deadline;
         self.by_deadline.insert((deadline, client));

@@ -26,40 +26,40 @@ impl Run<'_> {
         reply_type: &str,
         outcome: CallOutcome,
     ) -> Result<()> {
-        let request = reply_type.trim_end_matches("_ok");
+        let request_type = reply_type.trim_end_matches("_ok");
         match outcome {
             CallOutcome::Reply(body) if body["type"] == reply_type => {
                 // `Fields::end` rejects any field that has not been read. Nothing is read here, so it rejects all extra
                 // fields.
-                let fields = Fields::of(&body, reply_type).and_then(Fields::end);
-                if let Err(problem) = fields {
+                let field_check = Fields::of(&body, reply_type).and_then(Fields::end);
+                if let Err(problem) = field_check {
                     let name = &self.plan.settings.nodes[node];
-                    bail!("The answer of node {name} to {request} is malformed: {problem}");
+                    bail!("The answer of node {name} to {request_type} is malformed: {problem}");
                 }
                 Ok(())
             }
-            outcome => Err(self.bad_reply_error(node, request, reply_type, outcome)),
+            outcome => Err(self.bad_reply_error(node, request_type, reply_type, outcome)),
         }
     }
 
     fn bad_reply_error(
         &self,
         node: usize,
-        request: &str,
+        request_type: &str,
         reply_type: &str,
         outcome: CallOutcome,
     ) -> anyhow::Error {
         let name = &self.plan.settings.nodes[node];
         match outcome {
             CallOutcome::Reply(body) => anyhow!(
-                "Node {name} answered {request} with {}: expected a reply of type {reply_type}",
+                "Node {name} answered {request_type} with {}: expected a reply of type {reply_type}",
                 json_text(&body)
             ),
             CallOutcome::Error(code, text) => {
-                anyhow!("Node {name} refused {request} with error {code}: {text}")
+                anyhow!("Node {name} refused {request_type} with error {code}: {text}")
             }
             CallOutcome::Timeout => anyhow!(
-                "Node {name} did not answer {request} in time: expected a line on its stdout with \
+                "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
                  \"type\":\"{reply_type}\" and the request's msg_id as \"in_reply_to\".{}",
                 self.describe_symptoms(node)
             ),
@@ -71,19 +71,19 @@ impl Run<'_> {
         let name = &self.plan.settings.nodes[node];
         let RecentOutput {
             stdout,
-            unfinished,
+            unfinished: unfinished_line,
             stderr,
         } = self.host.recent_output(node);
         let mut text = String::new();
         for problem in &self.protocol_errors[node] {
             text += &format!("\n{name} wrote {problem}");
         }
-        if !unfinished.is_empty() {
+        if !unfinished_line.is_empty() {
             text += &format!(
                 "\n{name} wrote {} bytes without a line break: does it flush, does it end its \
                  lines?\n  {}",
-                unfinished.len(),
-                excerpt(&unfinished)
+                unfinished_line.len(),
+                excerpt(&unfinished_line)
             );
         } else if stdout.is_empty() && self.protocol_errors[node].is_empty() {
             text += &format!(

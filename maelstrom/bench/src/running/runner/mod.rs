@@ -182,7 +182,7 @@ impl<'a> Run<'a> {
         {
             in_flight.get_or_insert_default();
         }
-        let message_control = plan.steering.as_ref().and(in_flight.clone());
+        let controlled_messages = plan.steering.as_ref().and(in_flight.clone());
         if let Some(in_flight) = in_flight {
             net = net.reordering(in_flight);
         }
@@ -238,7 +238,7 @@ impl<'a> Run<'a> {
             traffic_counts: TrafficCounts::new(node_count),
             is_down: vec![false; node_count],
             steering_state: SteeringState::default(),
-            message_control: message_control.map(MessageControl::new),
+            message_control: controlled_messages.map(MessageControl::new),
             attack: None,
             attack_count: 0,
             probe_write_count: 0,
@@ -250,7 +250,7 @@ impl<'a> Run<'a> {
 
     async fn run_phases(&mut self) -> Result<()> {
         let prefix = self.plan.prefix.take();
-        let has_prefix = prefix.is_some();
+        let is_resumed = prefix.is_some();
         match prefix {
             Some(prefix) => {
                 self.observer.milestone("Replaying the earlier run");
@@ -280,7 +280,7 @@ impl<'a> Run<'a> {
             ));
         }
         let mut start = self.now();
-        if has_prefix {
+        if is_resumed {
             self.skip_prefix(&mut *main);
             start = Duration::ZERO;
         }

@@ -41,18 +41,18 @@ impl Run<'_> {
             // depend on those operations.
             Box::new(PinnedGenerator::new(Vec::new(), generator))
         });
-        let faults_end = start + time_limit.saturating_sub(fault_free_tail);
+        let faults_end_at = start + time_limit.saturating_sub(fault_free_tail);
         let mut cutoff = start + time_limit;
         let mut is_first_operation = true;
         while self.now() < cutoff {
             self.process_due_events()?;
-            let next_command = self.execute_due_commands()?;
+            let next_command_at = self.execute_due_commands()?;
             if self.steering_state.is_stopped {
                 break;
             }
-            let next_fault = self.run_nemesis(faults_end)?;
-            let next_fault = earliest(next_fault, self.run_adversary(faults_end)?);
-            let next_operation = match self.invoke_next(cutoff)? {
+            let next_fault_at = self.run_nemesis(faults_end_at)?;
+            let next_fault_at = earliest(next_fault_at, self.run_adversary(faults_end_at)?);
+            let next_operation_at = match self.invoke_next(cutoff)? {
                 PollResult::Invoked(at) => {
                     // From now on, measure the time limit from the first operation instead of from `start`.
                     if std::mem::take(&mut is_first_operation) {
@@ -64,12 +64,13 @@ impl Run<'_> {
                 // There are no more operations, so wait for the time limit.
                 PollResult::Done => Some(cutoff),
             };
-            let next_event = earliest(earliest(next_fault, next_command), next_operation);
+            let next_event_at =
+                earliest(earliest(next_fault_at, next_command_at), next_operation_at);
             // Like Maelstrom, end the phase early if nothing else is due before the time limit. There are two
             // exceptions: an interactive run, in which the user may still send a command, and a run without any traffic
             // or adversary attacks.
-            if next_operation.is_some_and(|at| at >= cutoff)
-                && next_event.is_some_and(|at| at >= cutoff)
+            if next_operation_at.is_some_and(|at| at >= cutoff)
+                && next_event_at.is_some_and(|at| at >= cutoff)
                 && (has_traffic || self.attack_count > 0)
                 && !self.is_interactive()
             {
@@ -77,7 +78,7 @@ impl Run<'_> {
             }
             self.observer
                 .progress(self.now().saturating_sub(start), time_limit);
-            self.wait_for_event(earliest(next_event, Some(cutoff)))
+            self.wait_for_event(earliest(next_event_at, Some(cutoff)))
                 .await?;
         }
         self.stop_attack()?;
@@ -188,8 +189,8 @@ impl Run<'_> {
             let now = self.now();
             // Faults may become due faster than they can be applied. To ensure that the run ends, drop any backlog that
             // remains one second after `end`.
-            let is_in_time = |at: &Duration| *at < end && now < end + Duration::from_secs(1);
-            match self.plan.nemesis.next_at().filter(is_in_time) {
+            let should_apply = |at: &Duration| *at < end && now < end + Duration::from_secs(1);
+            match self.plan.nemesis.next_at().filter(should_apply) {
                 Some(at) if at > now => return Ok(Some(at)),
                 Some(_) => {
                     self.with_faults(|nemesis, cx| nemesis.act(now, cx).into_iter().collect())?;

@@ -76,7 +76,7 @@ struct Replies {
 impl Replies {
     /// Adds `body` to `replies`, or does nothing if `body` is not a reply. `set_fields` names the fields that hold
     /// sets. Their elements are sorted, so that order does not affect the comparison.
-    fn record(
+    fn insert(
         replies: &mut BTreeMap<ReplyKey, Json>,
         set_fields: &[&str],
         node: usize,
@@ -177,7 +177,7 @@ impl Run<'_> {
                     let [src, receiver] = endpoints;
                     if self.net.role(src) == Role::Node {
                         let set_fields = self.plan.workload.sets();
-                        Replies::record(
+                        Replies::insert(
                             &mut replies.recorded,
                             set_fields,
                             src.index(),
@@ -247,7 +247,7 @@ impl Run<'_> {
                 Event::Line { node, line } => {
                     if let Ok(parsed) = parse_line(&line) {
                         let set_fields = self.plan.workload.sets();
-                        Replies::record(
+                        Replies::insert(
                             &mut replies.replayed,
                             set_fields,
                             node,
@@ -367,12 +367,12 @@ impl Run<'_> {
         let threads = Threads::new(self.threads.len());
         let mut now = Duration::ZERO;
         while remaining > 0 {
-            let mut context = Turn {
+            let mut turn = Turn {
                 now,
                 threads: &threads,
                 rng: &mut self.generator_rng,
             };
-            match generator.next(&mut context) {
+            match generator.next(&mut turn) {
                 Next::Invoke { .. } => remaining -= 1,
                 Next::Wait(Some(until)) if until > now => now = until,
                 Next::Wait(_) | Next::Done => return,
@@ -390,8 +390,8 @@ mod tests {
         let differences = |set_fields: &[&str], recorded: &str, replayed: &str| {
             let mut replies = Replies::default();
             let body = |elements| format!(r#"{{"messages":{elements},"in_reply_to":1}}"#);
-            Replies::record(&mut replies.recorded, set_fields, 0, "c1", &body(recorded));
-            Replies::record(&mut replies.replayed, set_fields, 0, "c1", &body(replayed));
+            Replies::insert(&mut replies.recorded, set_fields, 0, "c1", &body(recorded));
+            Replies::insert(&mut replies.replayed, set_fields, 0, "c1", &body(replayed));
             replies.differences(&["n0".to_owned()]).len()
         };
         assert_eq!(differences(&["messages"], "[1,2,10]", "[10,2,1]"), 0);

@@ -49,12 +49,12 @@ impl Run<'_> {
     /// Fetches new stderr lines from the host that runs the nodes, and records them. The *origin* is the time at which
     /// the history starts. Until the origin is known, the lines are only buffered.
     pub(super) fn collect_stderr(&mut self, is_origin_known: bool) {
-        let next_message = self.net.next_id();
+        let next_message_id = self.net.next_id();
         let lines = self
             .host
             .take_stderr()
             .into_iter()
-            .map(|line| (line, next_message));
+            .map(|line| (line, next_message_id));
         let StderrRecorder {
             early_lines,
             early_quota,
@@ -64,10 +64,10 @@ impl Run<'_> {
             return early_lines
                 .extend(lines.filter(|(line, _)| early_quota.try_charge(line.text.len())));
         }
-        for (line, next_message) in std::mem::take(early_lines).into_iter().chain(lines) {
+        for (line, next_message_id) in std::mem::take(early_lines).into_iter().chain(lines) {
             match StateUpdate::in_log_line(&line.text) {
                 Some(update) => self.record_state(&line, update),
-                None => self.record_log_line(&line, next_message),
+                None => self.record_log_line(&line, next_message_id),
             }
         }
     }
@@ -112,7 +112,7 @@ impl Run<'_> {
         }
     }
 
-    fn record_log_line(&mut self, line: &StderrLine, next_message: u64) {
+    fn record_log_line(&mut self, line: &StderrLine, next_message_id: u64) {
         let text = cut_off(&line.text, RECORDED_LOG_LINE_CHARS.get() as usize);
         if !self.stderr.log_quota.try_charge(text.len()) {
             self.stderr.log.is_truncated = true;
@@ -120,7 +120,7 @@ impl Run<'_> {
         }
         let line = LogLine {
             at_us: self.timestamp_us(line),
-            next_message,
+            next_message: next_message_id,
             node: self.plan.settings.nodes[line.node].clone(),
             text,
         };

@@ -35,7 +35,7 @@ pub(super) struct SteeringState {
     /// The speed factor, which multiplies the generator's rate.
     speed: Rc<Cell<f64>>,
     /// The workload's request rate when `speed` is 1.
-    full_rate: f64,
+    base_rate: f64,
     /// Whether the main phase was ended by a command.
     pub(super) is_stopped: bool,
 }
@@ -44,7 +44,7 @@ impl Default for SteeringState {
     fn default() -> SteeringState {
         SteeringState {
             speed: Rc::new(Cell::new(1.0)),
-            full_rate: 0.0,
+            base_rate: 0.0,
             is_stopped: false,
         }
     }
@@ -80,7 +80,7 @@ impl Run<'_> {
                 ..settings.clone()
             }
         };
-        self.steering_state.full_rate = workload.traffic(&generator_settings);
+        self.steering_state.base_rate = workload.traffic(&generator_settings);
         let phases = workload.phases(&generator_settings);
         self.set_traffic_rate(self.plan.workload.traffic(&self.plan.settings));
         phases
@@ -94,8 +94,8 @@ impl Run<'_> {
         else {
             return;
         };
-        let late_commands = std::iter::from_fn(|| steering.next(Duration::MAX));
-        let count = late_commands
+        let remaining_commands = std::iter::from_fn(|| steering.next(Duration::MAX));
+        let count = remaining_commands
             .filter(|scheduled| scheduled.command != Command::Stop)
             .count();
         if count == 0 {
@@ -115,7 +115,7 @@ impl Run<'_> {
     fn set_traffic_rate(&self, rate: f64) {
         self.steering_state
             .speed
-            .set(rate / self.steering_state.full_rate);
+            .set(rate / self.steering_state.base_rate);
     }
 
     /// Wraps a generator so that commands can change its rate. Returns the generator unchanged if the run does not

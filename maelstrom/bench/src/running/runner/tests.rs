@@ -72,14 +72,14 @@ impl<F: FnMut(usize, &Json) -> Vec<String>> Host for ScriptedHost<F> {
 /// Runs a workload for one second on scripted nodes.
 fn run_scripted(
     workload: AnyWorkload,
-    nodes: usize,
+    node_count: usize,
     output: RecentOutput,
     script: impl FnMut(usize, &Json) -> Vec<String>,
 ) -> Outcome {
-    let names = (0..nodes).map(|node| format!("n{node}")).collect();
+    let names = (0..node_count).map(|node| format!("n{node}")).collect();
     let settings = Settings {
         rate: 20.0,
-        concurrency: nodes,
+        concurrency: node_count,
         time_limit: Duration::from_secs(1),
         ..Settings::new(&*workload, names)
     };
@@ -117,24 +117,24 @@ fn is_init(message: &Json) -> bool {
     message["body"]["type"] == "init"
 }
 
-/// Runs one node, and returns the error that aborts the run. `reply` returns the node's output lines for each message,
+/// Runs one node, and returns the error that aborts the run. `script` returns the node's output lines for each message,
 /// starting with `init`.
-fn init_failure(output: RecentOutput, reply: impl Fn(&Json) -> Vec<String>) -> String {
-    let outcome = run_scripted(Arc::new(Echo), 1, output, |_, message| reply(message));
+fn init_failure(output: RecentOutput, script: impl Fn(&Json) -> Vec<String>) -> String {
+    let outcome = run_scripted(Arc::new(Echo), 1, output, |_, message| script(message));
     format!("{:#}", outcome.failure.expect("the run aborts"))
 }
 
-/// Runs the echo workload on one node. For each request, `replies` returns the node's output lines. Its arguments are
+/// Runs the echo workload on one node. For each request, `script` returns the node's output lines. Its arguments are
 /// the request's number (from 1), the request and the correct reply.
-fn run_echo(replies: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
-    let requests = Cell::new(0);
+fn run_echo(script: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
+    let request_count = Cell::new(0);
     run_scripted(Arc::new(Echo), 1, RecentOutput::default(), |_, message| {
         if is_init(message) {
             return vec![reply_to(message, json!({})).to_string()];
         }
-        requests.set(requests.get() + 1);
+        request_count.set(request_count.get() + 1);
         let correct_reply = reply_to(message, json!({ "echo": message["body"]["echo"] }));
-        replies(requests.get(), message, correct_reply)
+        script(request_count.get(), message, correct_reply)
     })
 }
 
@@ -218,7 +218,7 @@ fn init_timeout_error_describes_node_output() {
 }
 
 #[test]
-fn node_exit_error_includes_last_received_message() {
+fn error_for_exited_node_includes_last_received_message() {
     let failure = init_failure(RecentOutput::default(), |_| {
         vec!["EXIT It ended.".to_owned()]
     });
@@ -230,7 +230,7 @@ fn node_exit_error_includes_last_received_message() {
 }
 
 #[test]
-fn setup_reply_with_extra_field_aborts_run() {
+fn topology_reply_with_extra_field_aborts_run() {
     let outcome = run_scripted(
         Arc::new(Broadcast),
         1,
@@ -250,9 +250,9 @@ fn setup_reply_with_extra_field_aborts_run() {
 
 #[test]
 fn duplicate_and_stray_replies_are_counted() {
-    let outcome = run_echo(|msg_id, message, correct_reply| {
+    let outcome = run_echo(|request_number, message, correct_reply| {
         let stray_reply = reply_to(message, json!({ "in_reply_to": null }));
-        match msg_id {
+        match request_number {
             2 => vec![correct_reply.to_string(), correct_reply.to_string()],
             4 => vec![stray_reply.to_string(), correct_reply.to_string()],
             _ => vec![correct_reply.to_string()],
@@ -270,7 +270,7 @@ fn duplicate_and_stray_replies_are_counted() {
 
 #[test]
 fn text_after_message_is_ignored_with_warning() {
-    let outcome = run_echo(|msg_id, _, correct_reply| match msg_id {
+    let outcome = run_echo(|request_number, _, correct_reply| match request_number {
         1 => vec![format!("{correct_reply}{correct_reply}")],
         2 => vec![format!("{correct_reply} // done")],
         3 => vec!["listening".to_owned(), correct_reply.to_string()],
@@ -297,9 +297,9 @@ fn text_after_message_is_ignored_with_warning() {
 }
 
 #[test]
-fn malformed_error_reply_details_appear_in_history() {
-    let outcome = run_echo(|msg_id, message, correct_reply| {
-        let overrides = match msg_id {
+fn history_describes_malformed_error_replies() {
+    let outcome = run_echo(|request_number, message, correct_reply| {
+        let overrides = match request_number {
             1 => json!({ "type": "error", "code": "11", "text": "busy" }),
             2 => json!({ "type": "error", "code": 11, "text": { "a": [1] } }),
             _ => return vec![correct_reply.to_string()],

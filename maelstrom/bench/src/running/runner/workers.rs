@@ -260,8 +260,8 @@ impl Run<'_> {
     }
 
     fn process_of(&self, worker_index: usize) -> Process {
-        let manual_process = self.workers[worker_index].process;
-        Process::Client(manual_process.unwrap_or_else(|| self.threads.process(worker_index)))
+        let extra_worker_process = self.workers[worker_index].process;
+        Process::Client(extra_worker_process.unwrap_or_else(|| self.threads.process(worker_index)))
     }
 }
 
@@ -302,8 +302,8 @@ impl Completion {
 /// `precondition-failed`.
 fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
     let code = code.as_i64()?;
-    let name = ErrorCode::from(code);
-    let is_expected = match name {
+    let error_code = ErrorCode::from(code);
+    let is_expected = match error_code {
         ErrorCode::Timeout | ErrorCode::TemporarilyUnavailable | ErrorCode::Abort => true,
         ErrorCode::KeyDoesNotExist
         | ErrorCode::KeyAlreadyExists
@@ -311,7 +311,7 @@ fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<Stri
         | ErrorCode::TxnConflict => rules.handles_errors,
         _ => false,
     };
-    let name = error_name(name);
+    let name = error_name(error_code);
     let text = excerpt(text);
     (!is_expected).then(|| format!("error {code} ({name}) in answer to {f}: {text}"))
 }

@@ -27,8 +27,8 @@ pub fn stable_latency(results: &Value, quantile: f64) -> Option<f64> {
 
 /// Returns the names of the anomalies listed in one checker's section of the results.
 pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
-    let lists = ["anomaly-types", "bad-error-types"].into_iter();
-    let names = lists.filter_map(|list| section.get(list)?.as_seq());
+    let list_keys = ["anomaly-types", "bad-error-types"].into_iter();
+    let names = list_keys.filter_map(|key| section.get(key)?.as_seq());
     let names = names.flatten().filter_map(Value::as_keyword);
     names.map(str::to_owned)
 }
@@ -50,11 +50,11 @@ pub fn failed_checkers(results: &Value) -> Option<String> {
                 cut_off(&exception, MAX_EXCEPTION_CHARS)
             )
         });
-        let anomalies: Vec<String> = anomalies(section).chain(lost).chain(exception).collect();
-        Some(if anomalies.is_empty() {
+        let problems: Vec<String> = anomalies(section).chain(lost).chain(exception).collect();
+        Some(if problems.is_empty() {
             key.to_owned()
         } else {
-            format!("{key}: {}", anomalies.join(", "))
+            format!("{key}: {}", problems.join(", "))
         })
     });
     let descriptions: Vec<String> = descriptions.collect();

@@ -251,14 +251,18 @@ impl RunDirectory {
     /// and `history.jsonl` is skipped if the history is [too large](Self::omits_json_history).
     pub fn write_history(&self, history: &History) -> Vec<String> {
         let mut warnings = self.link_latest();
-        let mut results = vec![self.write_lines("history.txt", history, Operation::write_text)];
+        let mut attempts = vec![self.write_lines("history.txt", history, Operation::write_text)];
         if !self.file("history.edn").exists() {
-            results.push(self.write_lines("history.edn", history, Operation::write_edn));
+            attempts.push(self.write_lines("history.edn", history, Operation::write_edn));
         }
         if !self.omits_json_history() {
-            results.push(self.write_lines("history.jsonl", history, Operation::write_compact_json));
+            attempts.push(self.write_lines(
+                "history.jsonl",
+                history,
+                Operation::write_compact_json,
+            ));
         }
-        warnings.extend(write_warnings(results));
+        warnings.extend(write_warnings(attempts));
         warnings
     }
 

@@ -69,7 +69,7 @@ impl RunSummary<'_> {
                 "story",
                 json!(results.diagnosis().map(Explanation::to_json)),
             ),
-            ("node-logs", node_logs(results)),
+            ("node-logs", node_logs_to_json(results)),
             ("seed", json!(record.map(|record| record.seed))),
             ("options", json!(record)),
             (
@@ -77,8 +77,8 @@ impl RunSummary<'_> {
                 json!(record.and_then(|record| record.command.as_ref())),
             ),
             ("figures", json!(metrics_by_name)),
-            ("latencies", self.latencies(results)),
-            ("warnings", self.warnings(results)),
+            ("latencies", self.latencies_to_json(results)),
+            ("warnings", self.warnings_to_json(results)),
             ("page", json!(page)),
         ];
         for (key, value) in entries {
@@ -87,10 +87,10 @@ impl RunSummary<'_> {
         json
     }
 
-    fn warnings(&self, results: &Results) -> Json {
-        let remark =
+    fn warnings_to_json(&self, results: &Results) -> Json {
+        let remark_to_json =
             |text: String| json!({ "kind": "remark", "node": null, "count": 1, "first": text });
-        let remarks = results.remarks().into_iter().map(remark);
+        let remarks = results.remarks().into_iter().map(remark_to_json);
         self.warnings
             .iter()
             .map(warning_to_json)
@@ -98,11 +98,11 @@ impl RunSummary<'_> {
             .collect()
     }
 
-    fn latencies(&self, results: &Results) -> Json {
+    fn latencies_to_json(&self, results: &Results) -> Json {
         let quantiles_of = |f: Option<&str>| -> BTreeMap<&str, f64> {
             let latencies = self.history.ok_latencies(f);
-            let quantile = |(name, quantile)| Some((name, latencies.quantile_ms(quantile)?));
-            QUANTILES.into_iter().filter_map(quantile).collect()
+            let named_latency = |(name, quantile)| Some((name, latencies.quantile_ms(quantile)?));
+            QUANTILES.into_iter().filter_map(named_latency).collect()
         };
         let functions = results.stats().by_f.keys();
         let by_f: BTreeMap<&String, _> = functions.map(|f| (f, quantiles_of(Some(f)))).collect();
@@ -149,7 +149,7 @@ impl RunDirectory {
     }
 }
 
-fn node_logs(results: &Results) -> Json {
+fn node_logs_to_json(results: &Results) -> Json {
     let lines = results.log_excerpt().iter();
     lines
             .map(|line| json!({ "time-ms": line.at_us as f64 / 1000.0, "node": line.node, "text": line.text }))

@@ -14,6 +14,8 @@ use crate::workload::{Echo, Kafka, Settings, TxnRwRegister};
 use eddy_judge::notation::history;
 
 const ECHO_HISTORY: &str = "0 invoke echo 1\n0 ok echo {:echo 1}\n1 invoke echo 2";
+const NO_WARNINGS: [&str; 0] = [];
+const REASON_FOR_NO_CHECK: &str = "nobody waited";
 
 fn echo_record() -> RunRecord {
     let settings = Settings::new(&Echo, vec!["n0".to_owned()]);
@@ -65,7 +67,7 @@ fn partial_last_history_line_is_ignored() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for /dev/full")]
-fn stream_finish_returns_disk_full_error() {
+fn finishing_a_stream_fails_if_the_disk_is_full() {
     let stream = LineStream::create(Path::new("/dev/full"), |n: &u32, line| {
         line.push_str(&n.to_string())
     })
@@ -101,7 +103,7 @@ fn state_reflects_lock_and_stored_files() {
     let results = check::check(&history, &Echo, &Settings::of_history(&Echo), None);
     assert_eq!(
         second_handle.write_results(&results, &results.to_json()),
-        [""; 0]
+        NO_WARNINGS
     );
     assert_eq!(second_handle.state(), RunState::Finished);
 }
@@ -119,17 +121,17 @@ fn expected_record(run: &RunDirectory) -> RunRecord {
 fn unchecked_run_stores_unknown_verdict_with_reason() {
     let (_temp_dir, run) = temp_run_directory();
     let json = run
-        .write_unchecked(&echo_record(), true, "nobody waited")
+        .write_unchecked(&echo_record(), true, REASON_FOR_NO_CHECK)
         .unwrap();
     assert_eq!(json["verdict"], "unknown");
     assert_eq!(json["interrupted"], true);
-    assert_eq!(json["explanation"]["text"], "nobody waited");
+    assert_eq!(json["explanation"]["text"], REASON_FOR_NO_CHECK);
     let edn = fs::read_to_string(run.file("results.edn")).unwrap();
     assert!(edn.ends_with(" :valid? :unknown}\n"), "{edn}");
 }
 
 #[test]
-fn history_is_truncated_unless_run_completed() {
+fn history_counts_as_truncated_if_run_did_not_complete() {
     let (_temp_dir, mut run) = temp_run_directory();
     assert!(
         !run.is_history_truncated(),
@@ -150,7 +152,7 @@ fn history_is_truncated_unless_run_completed() {
         "the run died after it wrote its whole history"
     );
     for is_interrupted in [true, false] {
-        run.write_unchecked(&echo_record(), is_interrupted, "nobody waited")
+        run.write_unchecked(&echo_record(), is_interrupted, REASON_FOR_NO_CHECK)
             .unwrap();
         assert_eq!(run.is_history_truncated(), is_interrupted);
     }
@@ -163,7 +165,7 @@ fn links_point_to_the_newest_run() {
     let target = run.path().canonicalize().unwrap();
     assert_eq!(store.join("current").canonicalize().unwrap(), target);
     assert!(!store.join("latest").exists());
-    assert_eq!(run.write_history(&history(ECHO_HISTORY)), [""; 0]);
+    assert_eq!(run.write_history(&history(ECHO_HISTORY)), NO_WARNINGS);
     for link in ["latest", "echo/latest"] {
         assert_eq!(store.join(link).canonicalize().unwrap(), target, "{link}");
     }
@@ -202,7 +204,7 @@ fn settings_round_trip_through_record() {
 }
 
 #[test]
-fn read_errors_name_the_expected_files() {
+fn error_messages_mention_the_missing_or_invalid_file() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     assert_eq!(run.record().unwrap(), None);
@@ -332,7 +334,7 @@ fn history_above_20_mb_is_not_copied_as_json() {
         let (_temp_dir, run) = temp_run_directory();
         let edn_file = fs::File::create(run.file("history.edn")).unwrap();
         edn_file.set_len(bytes).unwrap();
-        assert_eq!(run.write_history(&history(ECHO_HISTORY)), [""; 0]);
+        assert_eq!(run.write_history(&history(ECHO_HISTORY)), NO_WARNINGS);
         assert_eq!(run.file("history.jsonl").exists(), has_copy);
         assert!(run.file("history.txt").exists());
     }

@@ -137,10 +137,10 @@ fn ignored_node_warnings(lines: impl Iterator<Item = String>) -> Vec<Warning> {
     for line in lines {
         // Maelstrom logs an error on two lines. The first line is like `[n1 stdout] maelstrom.process: Error!`, and the
         // second line holds the exception.
-        let thread = previous_line
+        let error_header = previous_line
             .split_once(" stdout]")
             .filter(|(_, rest)| rest.contains("Error!"));
-        let node = thread.and_then(|(before, _)| Some(before.rsplit_once('[')?.1));
+        let node = error_header.and_then(|(before, _)| Some(before.rsplit_once('[')?.1));
         if let Some(node) = node
             && warnings
                 .iter()
@@ -177,9 +177,9 @@ pub(super) fn is_being_written(log: &Path) -> bool {
 
 /// Reads up to `EXCERPT_BYTES` of a log, starting at the position `start`. If the log is too short to have that
 /// position, reads from the beginning.
-fn read_excerpt(log: &Path, from: SeekFrom) -> Option<String> {
+fn read_excerpt(log: &Path, start: SeekFrom) -> Option<String> {
     let mut file = File::open(log).ok()?;
-    if file.seek(from).is_err() {
+    if file.seek(start).is_err() {
         file.rewind().ok()?;
     }
     let mut bytes = Vec::new();

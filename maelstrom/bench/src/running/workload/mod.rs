@@ -195,7 +195,7 @@ pub struct Scale {
     pub nodes_max: usize,
     /// The number of operations per second.
     pub rate: u32,
-    /// The length of a run, in seconds of virtual time.
+    /// The length of a run, in seconds. In a simulated run, this is virtual time.
     pub seconds: u32,
     /// Whether solutions usually elect a leader. If they do, the adversary (a nemesis that targets the leader) finds
     /// most of their bugs.

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn process_maps_to_node_by_thread() {
+    fn node_of_a_process_is_determined_by_its_thread() {
         let mut settings = Settings::new(&Echo, vec!["n0".to_owned(), "n1".to_owned()]);
         settings.concurrency = 3;
         let nodes = [0, 1, 2, 3, 4, 5].map(|process| settings.node_of(process).unwrap());
@@ -251,10 +251,10 @@ mod tests {
 
     #[test]
     fn invalid_option_value_is_rejected() {
-        let count = OptionSpec::count("products", 10, "Number of products");
-        assert_eq!(count.accept("3"), Ok(()));
-        assert!(count.accept("0").unwrap_err().contains("positive"));
-        assert!(count.accept("x").is_err());
+        let products = OptionSpec::count("products", 10, "Number of products");
+        assert_eq!(products.accept("3"), Ok(()));
+        assert!(products.accept("0").unwrap_err().contains("positive"));
+        assert!(products.accept("x").is_err());
         let skew = OptionSpec::fraction("skew", 0.8, "Share of jobs at the first node");
         assert!(skew.accept("1.5").unwrap_err().contains("0 to 1"));
     }

@@ -1,7 +1,7 @@
 //! Lets the shrinker replay a run that a test builds inside a closure. The *shrinker* searches for a smaller version of
 //! a failing run.
 //!
-//! A [`Reduction`] describes which parts of a run to remove, and the result is the *reduced run*. The shrinker needs a
+//! A [`Reduction`] describes which parts of a run to remove. What remains is the *reduced run*. The shrinker needs a
 //! function that takes a reduction and returns the reduced run. However, tests pass closures to
 //! [`for_seeds`](super::for_seeds) and [`shrink`](super::shrink()), and those closures take no reduction. Adding a
 //! parameter would break every existing test. This module therefore stores the reduction in a thread-local, where the
@@ -79,9 +79,9 @@ pub(super) fn is_probing() -> bool {
 pub(super) fn intercept(simulate: impl FnOnce(Option<Reduction>) -> Run) -> Run {
     let reduction = CALL.with_borrow_mut(|call| {
         let call = call.as_mut()?;
-        let is_reduced = call.runs_started == call.reduction.run;
+        let is_run_to_reduce = call.runs_started == call.reduction.run;
         call.runs_started += 1;
-        is_reduced.then(|| call.reduction.clone())
+        is_run_to_reduce.then(|| call.reduction.clone())
     });
     if reduction.is_none() || !is_probing() {
         return simulate(reduction);

@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn exhausted_budget_returns_the_last_failing_list() {
+    fn last_failing_list_is_returned_when_the_budget_runs_out() {
         let mut outcomes = [TestOutcome::Fails(vec![6, 7]), TestOutcome::OutOfBudget].into_iter();
         let shortest_list = delta_debug((0..8).collect(), |_| outcomes.next().unwrap());
         assert_eq!(shortest_list, [6, 7]);

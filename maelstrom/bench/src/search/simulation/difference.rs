@@ -17,11 +17,11 @@ const CONTEXT_BYTES: usize = 50;
 /// # Errors
 ///
 /// Returns an error if the logs differ and one of them is malformed.
-pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<String>> {
-    if first == replay {
+pub fn first_differing_message(original: &[u8], replay: &[u8]) -> Result<Option<String>> {
+    if original == replay {
         return Ok(None);
     }
-    let mut tables = [MessageTable::read(first)?, MessageTable::read(replay)?];
+    let mut tables = [MessageTable::read(original)?, MessageTable::read(replay)?];
     // Align the two logs on their first messages. Their time origins may differ. Times are normally relative to the end
     // of setup, but a run that aborted during setup has a different origin.
     if let [Some(start), Some(replay_start)] = tables
@@ -42,27 +42,30 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
                     .map(|table| SentMessage::from_row(table, index)),
             )
         })
-        .find(|(_, [first, replay])| first != replay);
-    let Some((index, [first, replay])) = first_difference else {
+        .find(|(_, [original, replay])| original != replay);
+    let Some((index, [original, replay])) = first_difference else {
         // The logs differ but the parsed tables match. A table keeps only the start of a very long body, so the
         // difference must be in the rest of such a body.
         return Ok(Some("a very long message differs near its end".to_owned()));
     };
-    let skipped_bytes = match (&first, &replay) {
-        (Some(first), Some(replay)) if first.body != replay.body => {
-            let pairs = first.body.bytes().zip(replay.body.bytes());
+    let skipped_bytes = match (&original, &replay) {
+        (Some(original), Some(replay)) if original.body != replay.body => {
+            let pairs = original.body.bytes().zip(replay.body.bytes());
             let common_prefix_len = pairs.take_while(|(a, b)| a == b).count();
-            floor_char_boundary(first.body, common_prefix_len.saturating_sub(CONTEXT_BYTES))
+            floor_char_boundary(
+                original.body,
+                common_prefix_len.saturating_sub(CONTEXT_BYTES),
+            )
         }
         _ => 0,
     };
-    let [first, replay] = [first, replay].map(|message| {
+    let [original, replay] = [original, replay].map(|message| {
         message.map_or("no further message".to_owned(), |message| {
             message.format_line(skipped_bytes)
         })
     });
     Ok(Some(format!(
-        "message {} is the first that differs:\n  first run: {first}\n  replay:    {replay}",
+        "message {} is the first that differs:\n  first run: {original}\n  replay:    {replay}",
         index + 1
     )))
 }
@@ -107,8 +110,8 @@ mod tests {
         lines.collect::<String>().into_bytes()
     }
 
-    fn difference(first: &[&str], replay: &[&str]) -> Option<String> {
-        first_differing_message(&message_log(first), &message_log(replay)).unwrap()
+    fn difference(original: &[&str], replay: &[&str]) -> Option<String> {
+        first_differing_message(&message_log(original), &message_log(replay)).unwrap()
     }
 
     #[test]
@@ -144,9 +147,9 @@ mod tests {
 
     #[test]
     fn long_body_excerpt_includes_the_difference() {
-        let [first, replay] =
+        let [original, replay] =
             ["é", "è"].map(|suffix| format!(r#"{{"a":"{}{suffix}"}}"#, "ü".repeat(500)));
-        let text = difference(&[&first], &[&replay]).unwrap();
+        let text = difference(&[&original], &[&replay]).unwrap();
         assert!(text.contains("üé\"}") && text.contains("üè\"}"), "{text}");
     }
 }

@@ -59,15 +59,15 @@ pub(super) struct Excerpt {
 impl Witnesses {
     /// Collects the witnesses from a history. `witness_indices` holds the indices of their history entries, and
     /// `thread_count` is the number of client threads in the run.
-    pub fn of(history: &History, entries: &[usize], threads: usize) -> Witnesses {
+    pub fn of(history: &History, witness_indices: &[usize], thread_count: usize) -> Witnesses {
         let mut witnesses = Witnesses {
             operation_sets: vec![BTreeMap::new(); CONTEXT_SIZES.len()],
             faults: BTreeMap::new(),
         };
         let (mut times, mut writes) = (BTreeSet::new(), Vec::new());
         for (position, (invocation, completion)) in history.pairs().enumerate() {
-            let is_listed = |entry: &Operation| entries.contains(&entry.index);
-            if is_listed(invocation) || completion.is_some_and(is_listed) {
+            let is_witness = |entry: &Operation| witness_indices.contains(&entry.index);
+            if is_witness(invocation) || completion.is_some_and(is_witness) {
                 times.extend([invocation.time, completion.unwrap_or(invocation).time]);
                 for (operation_set, context_size) in
                     witnesses.operation_sets.iter_mut().zip(CONTEXT_SIZES)
@@ -76,7 +76,7 @@ impl Witnesses {
                     for (position, invocation) in preceding_writes.chain([(position, invocation)]) {
                         operation_set.insert(
                             position,
-                            PinnedOperation::from_invocation(invocation, threads),
+                            PinnedOperation::from_invocation(invocation, thread_count),
                         );
                     }
                 }
@@ -89,10 +89,13 @@ impl Witnesses {
             let faults = fault_intervals(history);
             // A fault that affects several nodes has one interval per node, but starts with a single history entry. The
             // faults are therefore numbered by these entries, not by their intervals.
-            let starts: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
+            let start_indices: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
             let active_faults = faults.iter().filter(|fault| fault.overlaps(from, to));
             witnesses.faults = active_faults
-                .map(|fault| (starts.range(..fault.index).count(), fault.from..=fault.to))
+                .map(|fault| {
+                    let position = start_indices.range(..fault.index).count();
+                    (position, fault.from..=fault.to)
+                })
                 .collect();
         }
         witnesses

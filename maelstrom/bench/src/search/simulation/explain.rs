@@ -49,8 +49,8 @@ pub(super) fn explained_replay(mut reduction: Reduction, replay: Replay<'_>) -> 
 pub(super) fn explanation_of(run: &Run) -> Explanation {
     let table = run.message_table();
     let (results, history) = (run.results(), run.history());
-    let anomaly = Explanation::of(results, history, Some(&table));
-    anomaly.unwrap_or_else(|| {
+    let anomaly_explanation = Explanation::of(results, history, Some(&table));
+    anomaly_explanation.unwrap_or_else(|| {
         let headline = match run.failure() {
             Some(failure) => format!("the run was aborted: {failure:#}"),
             None => format!("the verdict is {}", run.verdict().name()),

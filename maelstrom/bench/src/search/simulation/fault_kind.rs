@@ -141,8 +141,9 @@ pub(super) struct ScheduledFault {
 impl ScheduledFault {
     pub(super) fn schedule(&self) -> Schedule {
         // Round to whole percentages and milliseconds, so that the printed values are exact.
-        let probability = |max: f64| (1.0 + self.severity * (max - 1.0)).round() / 100.0;
-        let millis = |max: f64| (10.0 + self.severity * (max - 10.0)).round();
+        let probability =
+            |max_percent: f64| (1.0 + self.severity * (max_percent - 1.0)).round() / 100.0;
+        let millis = |max_ms: f64| (10.0 + self.severity * (max_ms - 10.0)).round();
         let target = if self.severity < 0.5 {
             Target::One
         } else {

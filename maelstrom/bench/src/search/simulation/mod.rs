@@ -145,7 +145,7 @@ pub struct Builder<L> {
     in_flight: Option<InFlight>,
     /// The network faults that are in effect. Fault scripts change them during the run.
     faults: Rc<RefCell<Faults>>,
-    schedules: Vec<Schedule>,
+    fault_schedules: Vec<Schedule>,
     /// Individual requests and faults, each with the time at which it happens.
     commands: Option<steering::Schedule>,
     services: ServiceOptions,
@@ -196,7 +196,7 @@ impl<L> Builder<L> {
             latency: Latency::constant(Duration::ZERO),
             in_flight: None,
             faults: Rc::default(),
-            schedules: Vec::new(),
+            fault_schedules: Vec::new(),
             commands: None,
             services: ServiceOptions::default(),
             fault_scripts: Vec::new(),
@@ -264,7 +264,7 @@ impl<L> Builder<L> {
 
     /// Adds a fault. `schedule` specifies both the fault and its timing. This method may be called several times.
     pub fn nemesis(mut self, schedule: Schedule) -> Self {
-        self.schedules.push(schedule);
+        self.fault_schedules.push(schedule);
         self
     }
 
@@ -449,7 +449,7 @@ impl<L> Builder<L> {
             latency: self.latency,
             in_flight: self.in_flight,
             faults: self.faults,
-            nemesis: Nemesis::new(self.schedules),
+            nemesis: Nemesis::new(self.fault_schedules),
             steering: self.commands.map(|commands| Box::new(commands) as _),
             services: self.services,
             recording: self.recording,
@@ -496,8 +496,8 @@ impl<L> Builder<L> {
         if !load.fault_free_tail.is_zero() {
             parts.push(format!("no faults in the last {:?}", load.fault_free_tail));
         }
-        parts.extend(self.schedules.iter().map(Schedule::to_string));
-        if self.schedules.is_empty() {
+        parts.extend(self.fault_schedules.iter().map(Schedule::to_string));
+        if self.fault_schedules.is_empty() {
             parts.push("no faults".to_owned());
         }
         parts.extend(self.notes.iter().cloned());

@@ -13,11 +13,11 @@ pub fn find_on_all_cores<T, R: Send>(
     work: impl Fn(T) -> Option<R> + Sync,
 ) -> Option<R> {
     const NOT_POISONED: &str = "the lock is not held while a job runs";
-    let jobs_max = jobs.size_hint().1.unwrap_or(usize::MAX);
+    let max_job_count = jobs.size_hint().1.unwrap_or(usize::MAX);
     let queue = Mutex::new(Some(jobs.enumerate()));
     let values = Mutex::new(BTreeMap::new());
     let next_job = || queue.lock().expect(NOT_POISONED).as_mut()?.next();
-    on_each_core(jobs_max, || {
+    on_each_core(max_job_count, || {
         while let Some((index, job)) = next_job() {
             if let Some(value) = work(job) {
                 // Start no further jobs.
@@ -35,12 +35,12 @@ pub fn find_on_all_cores<T, R: Send>(
 
 /// Runs `work` in parallel on one thread per core, but on at most `max_threads` threads. The current thread is one of
 /// these threads.
-pub(super) fn on_each_core(cores_max: usize, work: impl Fn() + Sync) {
+pub(super) fn on_each_core(max_threads: usize, work: impl Fn() + Sync) {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     // Name the workers after the current thread. In a test, this makes panic messages show the test's name.
     let name = thread::current().name().unwrap_or("worker").to_owned();
     thread::scope(|scope| {
-        for _ in 1..cores.min(cores_max) {
+        for _ in 1..cores.min(max_threads) {
             thread::Builder::new()
                 .name(name.clone())
                 .spawn_scoped(scope, &work)
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn earliest_value_is_returned_after_all_earlier_jobs() {
+    fn earliest_result_wins_and_no_earlier_job_is_skipped() {
         let finished_jobs = Mutex::new(BTreeSet::new());
         let value = find_on_all_cores(0u64.., |job| {
             assert!(finished_jobs.lock().unwrap().insert(job), "{job} ran twice");

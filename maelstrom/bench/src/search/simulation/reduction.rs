@@ -25,7 +25,7 @@ use crate::workload::Settings;
 
 /// The largest decision index allowed in a replay token. Ranges are expanded into sets, so a mistyped range could
 /// otherwise exhaust memory. No real run has this many decisions.
-const INDEX_MAX: u64 = 10_000_000;
+const MAX_DECISION_INDEX: u64 = 10_000_000;
 
 /// The parts of a run that remain after shrinking.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -233,7 +233,10 @@ fn parse_ranges(text: &str) -> Option<BTreeSet<u64>> {
     let mut indices = BTreeSet::new();
     for range in text.split('.').filter(|range| !range.is_empty()) {
         let (first, last) = range.split_once('-').unwrap_or((range, range));
-        let last = last.parse().ok().filter(|last| *last <= INDEX_MAX)?;
+        let last = last
+            .parse()
+            .ok()
+            .filter(|last| *last <= MAX_DECISION_INDEX)?;
         indices.extend(first.parse::<u64>().ok()?..=last);
     }
     Some(indices)

@@ -67,9 +67,9 @@ impl Run {
     pub(super) fn prepare(
         plan: &mut Plan,
         description: String,
-        logs_messages: bool,
+        records_messages: bool,
     ) -> impl FnOnce(Outcome, Duration) -> Run + use<> {
-        let messages = logs_messages.then(MemoryLog::default);
+        let messages = records_messages.then(MemoryLog::default);
         if let Some(log) = &messages {
             plan.message_log = Some(MessageLog::new(log.clone()));
             plan.keeps_log = true;
@@ -356,7 +356,7 @@ impl Run {
     ) -> anyhow::Result<std::path::PathBuf> {
         let mut directory = RunDirectory::create(root, self.workload.name())?;
         directory.begin(record)?;
-        let mut problems = directory.write_history(self.history());
+        let mut write_errors = directory.write_history(self.history());
         if let Some(MemoryLog(messages)) = &self.messages {
             std::fs::write(directory.file(store::MESSAGES_FILE), &*messages.borrow())?;
         }
@@ -378,7 +378,7 @@ impl Run {
             ..RunSummary::of(record, history)
         };
         let output_path = if let Some(render_pages) = render_pages {
-            problems.extend(render_pages(directory.path(), &summary, Some(&mut results)));
+            write_errors.extend(render_pages(directory.path(), &summary, Some(&mut results)));
             directory.file("index.html")
         } else {
             results.explain(history, Some(&self.message_table()));
@@ -388,9 +388,9 @@ impl Run {
         };
         let json =
             summary.results_json(&results, Some(record), render_pages.map(|_| &*output_path));
-        problems.extend(directory.write_results(&results, &json));
-        match problems.first() {
-            Some(problem) => anyhow::bail!("{problem}"),
+        write_errors.extend(directory.write_results(&results, &json));
+        match write_errors.first() {
+            Some(error) => anyhow::bail!("{error}"),
             None => Ok(output_path),
         }
     }

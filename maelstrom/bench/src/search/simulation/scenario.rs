@@ -142,10 +142,10 @@ impl Scenario {
         let virtual_s = totals.virtual_time.as_secs_f64();
         let result = ShardResult {
             virtual_s,
-            ..self.result(totals.runs, failure.as_ref())
+            ..self.shard_result(totals.runs, failure.as_ref())
         };
-        let work = format!("{runs:>9} {virtual_s:>8.0} s virtual");
-        self.finish(&result, &work, &format!(": {totals}"), failure);
+        let work_summary = format!("{runs:>9} {virtual_s:>8.0} s virtual");
+        self.finish(&result, &work_summary, &format!(": {totals}"), failure);
     }
 
     /// Reports the result of an exhaustive search. If `failure` is `Some`, rethrows its panic afterward to fail the
@@ -153,14 +153,14 @@ impl Scenario {
     pub(super) fn finish_search(&self, explored: &Explored, failure: Option<Failure>) {
         let result = ShardResult {
             schedules: Some(explored.schedules),
-            ..self.result(explored.runs, failure.as_ref())
+            ..self.shard_result(explored.runs, failure.as_ref())
         };
         self.finish(&result, &explored.to_string(), "", failure);
     }
 
     /// Builds the machine-readable result. A scenario's seeds can be split across machines, and a *shard* is the part
     /// that one machine runs.
-    fn result(&self, runs: u64, failure: Option<&Failure>) -> ShardResult {
+    fn shard_result(&self, runs: u64, failure: Option<&Failure>) -> ShardResult {
         let to_json = |failure: &Failure| {
             let message = panics::message(&*failure.panic);
             let mut json = json!({ "message": message, "replay": failure.replay_command });
@@ -183,7 +183,13 @@ impl Scenario {
     /// Saves `result`, and prints the summary line and any failure. In the summary line, `work_summary` (such as the
     /// number of runs) precedes the scenario's name. `fault_summary` follows the name, and lists the faults that had an
     /// effect.
-    fn finish(&self, result: &ShardResult, work: &str, faults: &str, failure: Option<Failure>) {
+    fn finish(
+        &self,
+        result: &ShardResult,
+        work_summary: &str,
+        fault_summary: &str,
+        failure: Option<Failure>,
+    ) {
         if let Err(error) = result.append() {
             panic!("{error:#}");
         }
@@ -191,7 +197,7 @@ impl Scenario {
             self.print_heading();
             let verdict = if failure.is_none() { "ok" } else { "FAILED" };
             write_stderr(&format!(
-                "  {verdict:<6} {work} {:>7.1} s wall   {}{faults}\n",
+                "  {verdict:<6} {work_summary} {:>7.1} s wall   {}{fault_summary}\n",
                 result.wall_s, self.name
             ));
         }
@@ -239,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn replay_command_names_only_this_test() {
+    fn replay_command_selects_exactly_one_test() {
         let scenario = Scenario {
             name: "faults::nothing_is_lost".to_owned(),
             command: "cargo test -q -p g-set --test g_set".to_owned(),

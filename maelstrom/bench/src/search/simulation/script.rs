@@ -111,8 +111,10 @@ impl Generator for Script {
         let thread = if state.has_manual_release {
             state.released_thread.take()
         } else {
-            let is_ready = |thread: usize| !state.operations[thread].is_empty();
-            context.threads.random_free_among(context.rng, is_ready)
+            let has_operations_left = |thread: usize| !state.operations[thread].is_empty();
+            context
+                .threads
+                .random_free_among(context.rng, has_operations_left)
         };
         let invocation =
             thread.and_then(|thread| Some((thread, state.operations[thread].pop_front()?)));

@@ -56,7 +56,7 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
         }
     };
     let env_reduction = reduction_from_env();
-    let is_replay = env_reduction.is_some();
+    let is_already_shrunk = env_reduction.is_some();
     let run_all = || run_seeds(&seeds, &reporter, &scenario);
     let (totals, failed_seed) = match env_reduction {
         Some(reduction) => closure::with_reduction(reduction, run_all),
@@ -65,7 +65,7 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
     let failure = failed_seed.map(|failed_seed| {
         let replay_command = reporter.replay_command(failed_seed.seed);
         let mut lines = failed_seed.describe(&replay_command);
-        if !is_replay {
+        if !is_already_shrunk {
             lines.extend(
                 failed_seed
                     .investigate(&replay_command, &scenario)
@@ -95,12 +95,12 @@ fn scale_seed_count(count: u64) -> u64 {
 /// Parses the reduction in `EDDY_SHRUNK`, if that variable is set. *Shrinking* removes parts of a failing run for as
 /// long as the run still fails. The resulting *reduction* lists the parts that remain.
 fn reduction_from_env() -> Option<Reduction> {
-    let token = std::env::var("EDDY_SHRUNK").ok()?;
+    let encoded_reduction = std::env::var("EDDY_SHRUNK").ok()?;
     assert!(
         std::env::var_os("EDDY_SEED").is_some(),
         "EDDY_SHRUNK needs EDDY_SEED, the seed that was shrunk"
     );
-    let reduction = token.parse();
+    let reduction = encoded_reduction.parse();
     Some(reduction.unwrap_or_else(|error| panic!("EDDY_SHRUNK: {error}")))
 }
 
@@ -134,11 +134,11 @@ impl FailedSeed {
     fn investigate(&self, replay_command: &str, scenario: &impl Fn(Seed)) -> Option<Vec<String>> {
         let run_index = self.record.totals.runs.checked_sub(1)?;
         let scenario = || scenario(self.seed);
-        let is_repeatable = self.record.fingerprint.is_none_or(|fingerprint| {
+        let is_deterministic = self.record.fingerprint.is_none_or(|fingerprint| {
             closure::replay(&scenario, &Reduction::of_run(run_index))
                 .is_ok_and(|run| run.fingerprint() == fingerprint)
         });
-        if !is_repeatable {
+        if !is_deterministic {
             return Some(vec![format!(
                 "THE RUN IS NOT DETERMINISTIC, so a replay may pass. {NONDETERMINISM_HINT}"
             )]);
@@ -156,12 +156,12 @@ fn run_seeds(
     scenario: &(impl Fn(Seed) + Sync),
 ) -> (Totals, Option<FailedSeed>) {
     const NOT_POISONED: &str = "the lock is not held while a scenario runs";
-    let bar = reporter.progress_bar(seeds.len() as u64);
+    let progress = reporter.progress_bar(seeds.len() as u64);
     let totals = Mutex::new(Totals::default());
     let failed_seed = find_on_all_cores(seeds.iter().copied().map(Seed), |seed| {
         let run_scenario = || catch_unwind(AssertUnwindSafe(|| scenario(seed)));
         let outcome = watchdog::watch(run_scenario, || reporter.exit_on_hang(seed));
-        bar.inc(1);
+        progress.inc(1);
         let record = tally::take_record();
         totals.lock().expect(NOT_POISONED).add(&record.totals);
         let panic = outcome.err()?;

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn scenarios_begin_at_different_shards() {
+    fn seed_0_of_different_scenarios_is_spread_across_shards() {
         let first_shard = Shard {
             number: 1,
             count: 4,

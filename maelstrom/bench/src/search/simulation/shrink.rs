@@ -119,10 +119,10 @@ pub fn shrink(budget: u64, simulate: impl Fn() -> Run) -> Option<Run> {
 pub fn shrink_with_reference(
     budget: u64,
     simulate: impl Fn() -> Run,
-    simulate_other: impl Fn() -> Run,
+    simulate_reference: impl Fn() -> Run,
 ) -> Option<[Run; 2]> {
     let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
     let reduction = shrink_replays(budget, Reduction::default(), &replay)?.reduction;
-    let other_run = closure::replay(&|| drop(simulate_other()), &reduction).ok()?;
-    Some([explained_replay(reduction, &replay)?, other_run])
+    let reference_run = closure::replay(&|| drop(simulate_reference()), &reduction).ok()?;
+    Some([explained_replay(reduction, &replay)?, reference_run])
 }

@@ -21,15 +21,15 @@ use crate::seed::ChaCha8Rng;
 
 /// The maximum number of rounds in a window. A *window* is a random range of consecutive rounds near the failure. The
 /// longest known attack, Figure 8 of the Raft paper, needs five rounds.
-const WINDOW_MAX: usize = 7;
+const MAX_WINDOW_ROUNDS: usize = 7;
 
 /// The moves that the adversary made in a failing run.
 #[derive(Clone, Debug)]
 pub(super) struct RecordedAttack {
     moves: BTreeSet<MoveId>,
     /// The moves that sent a witness. A *witness* is a client operation that demonstrates the failure.
-    witnesses: BTreeSet<MoveId>,
-    /// All moves that sent a client operation. This is a superset of `witnesses`.
+    witness_moves: BTreeSet<MoveId>,
+    /// All moves that sent a client operation. This is a superset of `witness_moves`.
     request_moves: BTreeSet<MoveId>,
     /// The round in which the last witness completed. This ignores the workload's final operations, because they run
     /// after the attack has ended.
@@ -37,11 +37,11 @@ pub(super) struct RecordedAttack {
 }
 
 impl RecordedAttack {
-    /// Returns the attack of a run, or `None` if the run had no adversary. `entries` holds the indices of the history
-    /// entries that demonstrate the failure.
-    pub fn of(run: &Run, entries: &[usize]) -> Option<RecordedAttack> {
+    /// Returns the attack of a run, or `None` if the run had no adversary. `failure_indices` holds the indices of the
+    /// history entries that demonstrate the failure.
+    pub fn of(run: &Run, failure_indices: &[usize]) -> Option<RecordedAttack> {
         let (history, moves) = (run.history(), &run.outcome.moves);
-        let invocations = entries.iter().filter_map(|index| {
+        let invocations = failure_indices.iter().filter_map(|index| {
             let entry = history.get(*index)?;
             Some(history.invocation(entry).unwrap_or(entry))
         });
@@ -58,7 +58,7 @@ impl RecordedAttack {
         Some(RecordedAttack {
             failure_round: earlier_moves.map(|(id, _)| id.round()).max()?,
             moves: moves.first_move_times.keys().copied().collect(),
-            witnesses: invocations
+            witness_moves: invocations
                 .filter_map(|invocation| moves.operations.get(&invocation.index).copied())
                 .collect(),
             request_moves: moves.operations.values().copied().collect(),
@@ -84,7 +84,7 @@ impl RecordedAttack {
         let rounds: BTreeSet<u64> = self.moves.iter().map(|id| id.round()).collect();
         // Round 0 prepares the attack, so it is always kept.
         let rounds: Vec<u64> = rounds.into_iter().filter(|round| *round > 0).collect();
-        let exceeds_window = rounds.len() > WINDOW_MAX;
+        let exceeds_window = rounds.len() > MAX_WINDOW_ROUNDS;
         // Keep a window of rounds, all rounds but one, or all rounds. A window is the most likely choice for a long
         // attack.
         let kept_rounds = match rng.random_range(0..10) {
@@ -101,13 +101,13 @@ impl RecordedAttack {
             _ => rounds.clone(),
         };
         // Also omit a fraction of the individual moves. The fraction tends to be larger if all rounds are kept.
-        let fraction = if kept_rounds.len() < rounds.len() {
+        let omitted_fraction = if kept_rounds.len() < rounds.len() {
             [0.0, 0.0, 0.3].choose(rng)
         } else {
             [0.0, 0.2, 0.4, 0.8].choose(rng)
         };
         let mut omitted_moves =
-            self.sample_optional_moves(*fraction.expect("the array is not empty"), rng);
+            self.sample_optional_moves(*omitted_fraction.expect("the array is not empty"), rng);
         if kept_rounds.len() == rounds.len() {
             omitted_moves.extend(self.sample_move_group(rng));
         }
@@ -122,7 +122,7 @@ impl RecordedAttack {
         let end =
             rounds.partition_point(|round| *round <= self.failure_round) + rounds_after_failure;
         let end = end.min(rounds.len());
-        let length = rounds_after_failure + rng.random_range(1..=WINDOW_MAX);
+        let length = rounds_after_failure + rng.random_range(1..=MAX_WINDOW_ROUNDS);
         rounds[end.saturating_sub(length)..end].to_vec()
     }
 
@@ -136,7 +136,7 @@ impl RecordedAttack {
 
     fn optional_moves(&self) -> impl Iterator<Item = MoveId> {
         let moves = self.moves.iter().copied();
-        moves.filter(|id| !id.has_kind(Move::Round) && !self.witnesses.contains(id))
+        moves.filter(|id| !id.has_kind(Move::Round) && !self.witness_moves.contains(id))
     }
 
     /// Samples a group of optional moves to remove together. The group is a single move, all moves of one kind, or a

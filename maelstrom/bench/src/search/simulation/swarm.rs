@@ -141,14 +141,14 @@ impl Swarm {
     ///
     /// # Panics
     ///
-    /// Panics if `share` is not between 0 and 1.
-    pub fn adversary(self, share: f64) -> Swarm {
+    /// Panics if `fraction` is not between 0 and 1.
+    pub fn adversary(self, fraction: f64) -> Swarm {
         assert!(
-            (0.0..=1.0).contains(&share),
-            "the adversary's share must be between 0 and 1, not {share}"
+            (0.0..=1.0).contains(&fraction),
+            "the adversary's share must be between 0 and 1, not {fraction}"
         );
         Swarm {
-            adversary_probability: share,
+            adversary_probability: fraction,
             ..self
         }
     }

@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seed_is_stuck_after_max_checks_unless_it_is_done() {
+    fn only_unfinished_work_is_reported_as_stuck() {
         let (done_sender, done_receiver) = channel();
         assert!(is_stuck(&done_receiver, Duration::ZERO));
         drop(done_sender);

@@ -170,7 +170,7 @@ fn adversary_kills_nodes_only_if_kills_are_enabled() {
 }
 
 #[test]
-fn too_few_clients_abort_the_run_with_an_explanation() {
+fn run_aborts_with_an_explanation_if_there_are_too_few_clients() {
     let run = Simulation::new(1)
         .nodes(3, |_: &Context| Raft::new(None))
         .nemesis(Adversary::new().always())

@@ -192,7 +192,7 @@ impl Node for Raft {
     }
 
     async fn background(&self, cx: &Context) {
-        self.0.borrow_mut().reset_timer(cx);
+        self.0.borrow_mut().reset_election_timer(cx);
         loop {
             cx.sleep(TICK_INTERVAL).await;
             self.0.borrow_mut().tick(cx);
@@ -212,7 +212,7 @@ impl State {
         );
     }
 
-    fn reset_timer(&mut self, cx: &Context) {
+    fn reset_election_timer(&mut self, cx: &Context) {
         let timeout = Duration::from_millis(cx.rng().random_range(400..800));
         self.deadline = Some(Instant::now() + timeout);
     }
@@ -240,7 +240,7 @@ impl State {
         self.leader = None;
         self.voted_for = Some(cx.id().to_owned());
         self.votes = BTreeSet::from([cx.id().to_owned()]);
-        self.reset_timer(cx);
+        self.reset_election_timer(cx);
         for peer in cx.peers() {
             self.send(
                 peer,
@@ -291,7 +291,7 @@ impl State {
     fn handle_message(&mut self, term: u64, message: Message, cx: &Context) {
         if term > self.term {
             if self.role == Role::Leader {
-                self.reset_timer(cx);
+                self.reset_election_timer(cx);
             }
             (self.term, self.role) = (term, Role::Follower);
             (self.voted_for, self.leader) = (None, None);
@@ -314,22 +314,28 @@ impl State {
         self.apply_committed();
     }
 
-    fn handle_vote_request(&mut self, is_current_term: bool, last: (u64, usize), cx: &Context) {
+    fn handle_vote_request(
+        &mut self,
+        is_current_term: bool,
+        candidate_last: (u64, usize),
+        cx: &Context,
+    ) {
         let is_up_to_date = match self.flaw {
             Some(Flaw::VotesForAnyLog) => true,
-            Some(Flaw::VotesByLength) => last.1 >= self.last_term_and_index().1,
-            Some(Flaw::VotesByTerm) => last.0 >= self.last_term_and_index().0,
-            _ => last >= self.last_term_and_index(),
+            Some(Flaw::VotesByLength) => candidate_last.1 >= self.last_term_and_index().1,
+            Some(Flaw::VotesByTerm) => candidate_last.0 >= self.last_term_and_index().0,
+            _ => candidate_last >= self.last_term_and_index(),
         };
-        let can_vote = self
+        let has_not_voted_for_another = self
             .voted_for
             .as_ref()
             .is_none_or(|candidate| candidate == cx.sender());
-        let granted =
-            is_current_term && is_up_to_date && (can_vote || self.has_flaw(Flaw::VotesTwice));
+        let granted = is_current_term
+            && is_up_to_date
+            && (has_not_voted_for_another || self.has_flaw(Flaw::VotesTwice));
         if granted {
             self.voted_for = Some(cx.sender().to_owned());
-            self.reset_timer(cx);
+            self.reset_election_timer(cx);
         }
         self.send(cx.sender(), Message::Voted { granted }, cx);
     }
@@ -351,7 +357,7 @@ impl State {
     fn handle_append(&mut self, is_current_term: bool, append: Append, cx: &Context) {
         if is_current_term {
             (self.role, self.leader) = (Role::Follower, Some(cx.sender().to_owned()));
-            self.reset_timer(cx);
+            self.reset_election_timer(cx);
         }
         let (previous_term, mut index) = append.previous;
         let success = (is_current_term || self.has_flaw(Flaw::AcceptsOldLeader))
@@ -389,11 +395,12 @@ impl State {
         self.next_index
             .insert(follower.clone(), index.max(*match_index));
         self.acknowledged_at.insert(follower, Instant::now());
-        let mut lengths =
+        let mut replicated_lengths =
             Vec::from_iter(self.match_index.values().copied().chain([self.log.len()]));
-        lengths.sort_unstable();
+        replicated_lengths.sort_unstable();
         // The length of the longest log prefix that a majority of the nodes has stored.
-        let quorum_length = lengths[(lengths.len() - 1) / 2].min(self.log.len());
+        let quorum_length =
+            replicated_lengths[(replicated_lengths.len() - 1) / 2].min(self.log.len());
         if self.term_at(quorum_length) == self.term || self.has_flaw(Flaw::CommitsOldTerm) {
             self.commit_index = self.commit_index.max(quorum_length);
         }

@@ -64,10 +64,10 @@ struct Broker {
     /// The offsets of the log entries that this node has committed.
     committed_offsets: RefCell<BTreeSet<usize>>,
     /// Whether n2 has asked to join. Only the leader sets this flag.
-    has_joined: Cell<bool>,
+    has_n2_joined: Cell<bool>,
     /// Whether n2 has every entry that may be committed, and can therefore take over as leader. All nodes share this
     /// flag, as if it were kept in a linearizable store.
-    is_in_sync: Rc<Cell<bool>>,
+    is_n2_in_sync: Rc<Cell<bool>>,
 }
 
 impl Broker {
@@ -76,14 +76,14 @@ impl Broker {
         let nodes = cx.nodes();
         if *cx.id() == *nodes[2] {
             // Once n2 is in sync, it takes over as leader and assigns offsets on its own.
-            return if self.is_in_sync.get() {
+            return if self.is_n2_in_sync.get() {
                 Ok(Reply::SendOk { offset })
             } else {
                 Err(Error::temporarily_unavailable("another node leads"))
             };
         }
         self.journal.borrow_mut().insert(offset, msg.clone());
-        let alone = !self.has_joined.get();
+        let alone = !self.has_n2_joined.get();
         let entry = Request::Entry { offset, msg, alone };
         cx.send(&nodes[1], &entry);
         if !alone {
@@ -128,7 +128,7 @@ impl Node for Broker {
             Request::Poll {} => Reply::PollOk { msgs: self.poll() },
             Request::CommitOffsets {} => Reply::CommitOffsetsOk {},
             Request::Join {} => {
-                self.has_joined.set(true);
+                self.has_n2_joined.set(true);
                 let journal = self.journal.borrow().clone();
                 Reply::JoinOk { journal }
             }
@@ -137,7 +137,7 @@ impl Node for Broker {
                 return Ok(None);
             }
             Request::Joined {} => {
-                self.is_in_sync.set(true);
+                self.is_n2_in_sync.set(true);
                 return Ok(None);
             }
         }))
@@ -155,13 +155,13 @@ impl Node for Broker {
 }
 
 pub fn run(simulation: Simulation, is_broken: bool) {
-    let is_in_sync = Rc::default();
+    let is_n2_in_sync = Rc::default();
     let make_node = move |_: &Context| Broker {
         commits_whole_log: is_broken,
         journal: RefCell::default(),
         committed_offsets: RefCell::default(),
-        has_joined: Cell::default(),
-        is_in_sync: Rc::clone(&is_in_sync),
+        has_n2_joined: Cell::default(),
+        is_n2_in_sync: Rc::clone(&is_n2_in_sync),
     };
     let load = Load::of(workload::Kafka)
         .client(0, [r#"send [[:send "k" 1]]"#, r#"send [[:send "k" 2]]"#])

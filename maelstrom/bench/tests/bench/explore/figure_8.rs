@@ -151,6 +151,6 @@ pub fn run(simulation: Simulation, is_broken: bool) {
 
 /// With the bug, some schedule makes two reads return incompatible lists. Without the bug, every schedule passes.
 #[test]
-fn unsafe_old_term_commit_is_found() {
+fn search_finds_unsafe_commit_of_entry_from_earlier_term() {
     assert_found(&Scope::new(), "incompatible", run);
 }

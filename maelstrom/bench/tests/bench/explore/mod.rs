@@ -24,7 +24,7 @@ fn assert_found(
     expected_text: &str,
     run: impl Fn(Simulation, bool) + Sync + std::panic::RefUnwindSafe,
 ) {
-    let result = catch_unwind(|| explore(scope, |order| run(order.simulation(), true)));
+    let result = catch_unwind(|| explore(scope, |schedule| run(schedule.simulation(), true)));
     let panic = result.expect_err("some schedule fails");
     let literal = panic.downcast_ref::<&str>().copied();
     let message = panic
@@ -35,6 +35,6 @@ fn assert_found(
         message.contains(expected_text),
         "found something else: {message}"
     );
-    let search_result = explore(scope, |order| run(order.simulation(), false));
+    let search_result = explore(scope, |schedule| run(schedule.simulation(), false));
     search_result.assert_exhausted();
 }

@@ -79,21 +79,23 @@ impl Paxos {
     async fn propose(&self, value: u64, cx: &Context) -> Result<Reply> {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let ballot = 1 + node_index.expect("the node is in the cluster") as u64;
-        let acceptor = &*cx.nodes()[1];
+        let remote_acceptor = &*cx.nodes()[1];
         let locally_accepted = self.prepare(ballot)?;
-        let reply = cx.call(acceptor, &Request::Prepare { ballot }).await?;
+        let reply = cx
+            .call(remote_acceptor, &Request::Prepare { ballot })
+            .await?;
         let Reply::Promise { accepted } = reply else {
             return Err(Error::crash("no promise"));
         };
         let latest_accepted = locally_accepted.max(accepted);
-        let chosen_value = latest_accepted.map_or(value, |(_, accepted)| accepted);
-        self.accept(ballot, chosen_value)?;
+        let proposed_value = latest_accepted.map_or(value, |(_, accepted)| accepted);
+        self.accept(ballot, proposed_value)?;
         let accept = Request::Accept {
             ballot,
-            value: chosen_value,
+            value: proposed_value,
         };
-        let _: Reply = cx.call(acceptor, &accept).await?;
-        if chosen_value == value {
+        let _: Reply = cx.call(remote_acceptor, &accept).await?;
+        if proposed_value == value {
             Ok(Reply::WriteOk {})
         } else {
             Err(Error::abort("another value was chosen"))
@@ -143,6 +145,6 @@ pub fn run(simulation: Simulation, is_broken: bool) {
 }
 
 #[test]
-fn forgotten_promise_is_found() {
+fn search_finds_the_forgotten_promise_bug() {
     assert_found(&Scope::new().crashes(1), "two values were chosen", run);
 }

@@ -58,9 +58,9 @@ fn measure_with_random_latencies(
 fn measure_with_sampled_schedules(run: RunFn, crashes: usize, sampling: Sampling) -> String {
     let failure_count = AtomicU64::new(0);
     let scope = Scope::new().crashes(crashes);
-    let search_result = sample(&scope, sampling, RUNS_MAX, |order| {
+    let search_result = sample(&scope, sampling, RUNS_MAX, |schedule| {
         failure_count.fetch_add(
-            u64::from(run_fails(run, order.simulation())),
+            u64::from(run_fails(run, schedule.simulation())),
             Ordering::Relaxed,
         );
     });

@@ -70,7 +70,7 @@ pub(super) struct Move {
 /// The result of searching for moves that start with a *path*, which is a sequence of unanswered
 /// calls.
 #[derive(Default)]
-pub(super) struct UnansweredPaths {
+pub(super) struct PathSearchResult {
     /// The moves, sorted so that the most promising move is last.
     pub moves: Vec<Move>,
     /// A path is *blocked* if it needs more calls of a class than are left. This field holds a
@@ -183,20 +183,28 @@ impl Problem {
         config: &Configuration,
         reuse_limit: ReuseLimit,
         max_effort: usize,
-    ) -> Option<UnansweredPaths> {
+    ) -> Option<PathSearchResult> {
         let candidates = self.candidates(config);
         let reads = self.pending(config.layer, false);
         let reads: Vec<u32> = reads
             .filter(|read| config.reads.binary_search(read).is_err())
             .collect();
-        let needs = |&call: &u32| self.op(call).required_value();
-        let needed_states: BTreeSet<Symbol> =
-            candidates.iter().chain(&reads).filter_map(needs).collect();
+        let state_needed_by = |&call: &u32| self.op(call).required_value();
+        let needed_states: BTreeSet<Symbol> = candidates
+            .iter()
+            .chain(&reads)
+            .filter_map(state_needed_by)
+            .collect();
         let useful_classes = self.useful_classes(config, &candidates, needed_states.clone());
-        let mut paths = UnansweredPaths::default();
-        let reached_paths =
-            self.explore_paths(config, &useful_classes, reuse_limit, max_effort, &mut paths)?;
-        let moves = &mut paths.moves;
+        let mut result = PathSearchResult::default();
+        let reached_paths = self.explore_paths(
+            config,
+            &useful_classes,
+            reuse_limit,
+            max_effort,
+            &mut result,
+        )?;
+        let moves = &mut result.moves;
         for path in reached_paths
             .into_iter()
             .skip(1)
@@ -204,11 +212,14 @@ impl Problem {
         {
             for call in candidates
                 .iter()
-                .filter(|&call| needs(call) == Some(path.state))
+                .filter(|&call| state_needed_by(call) == Some(path.state))
             {
                 moves.push(self.place_call(config, *call, path.clone()));
             }
-            if reads.iter().any(|read| needs(read) == Some(path.state)) {
+            if reads
+                .iter()
+                .any(|read| state_needed_by(read) == Some(path.state))
+            {
                 let to = Configuration {
                     state: path.state,
                     ..with_path_spent(config, &path)
@@ -217,7 +228,7 @@ impl Problem {
             }
         }
         self.sort_most_promising_last(moves);
-        Some(paths)
+        Some(result)
     }
 
     /// Returns the possible paths from `config`, starting with the empty path. Returns `None` if
@@ -232,28 +243,28 @@ impl Problem {
         classes: &[(u32, u32)],
         reuse_limit: ReuseLimit,
         max_effort: usize,
-        UnansweredPaths {
+        PathSearchResult {
             blocking_limits,
             effort,
             ..
-        }: &mut UnansweredPaths,
+        }: &mut PathSearchResult,
     ) -> Option<Vec<UnansweredPath>> {
         let start = UnansweredPath {
             state: config.state,
             ..UnansweredPath::default()
         };
         let mut reached_paths = vec![start];
-        let (mut next, mut comparisons) = (0, 0);
-        while next < reached_paths.len() {
+        let (mut path_index, mut comparisons) = (0, 0);
+        while path_index < reached_paths.len() {
             if comparisons / COMPARISONS_PER_CONFIGURATION > max_effort {
                 return None;
             }
             for &(class, available) in classes {
-                let path = &reached_paths[next];
+                let path = &reached_paths[path_index];
                 let op = self.optional[class as usize].op;
                 // A write is legal in any state, so any calls before it would be wasted. Use a
                 // write only at the start of a path.
-                if next > 0 && op.required_value().is_none() {
+                if path_index > 0 && op.required_value().is_none() {
                     continue;
                 }
                 let Some(state) = op.step(path.state) else {
@@ -282,7 +293,7 @@ impl Problem {
                 steps.push(Step::Optional(class));
                 reached_paths.push(UnansweredPath { state, used, steps });
             }
-            next += 1;
+            path_index += 1;
         }
         *effort = comparisons / COMPARISONS_PER_CONFIGURATION;
         Some(reached_paths)

@@ -47,8 +47,8 @@ impl DominanceCache {
         problem: &Problem,
         config: &Configuration,
     ) -> Option<ClassCounts> {
-        let stored = self.stored.get(&key(config))?;
-        for (comparison_count, stored) in (1..).zip(stored) {
+        let entries = self.stored.get(&key(config))?;
+        for (comparison_count, stored) in (1..).zip(entries) {
             if is_superset(&stored.reads, &config.reads)
                 && let Some(subset) = covering_subset(problem, &stored.spent, &config.spent)
             {
@@ -56,21 +56,21 @@ impl DominanceCache {
                 return Some(subset);
             }
         }
-        self.comparisons += stored.len();
+        self.comparisons += entries.len();
         None
     }
 
     /// Stores `config`, with the subset `spent` in place of `config.spent`. Removes the stored
     /// configurations that the new entry dominates.
     pub fn insert(&mut self, problem: &Problem, config: &Configuration, spent: ClassCounts) {
-        let stored = self.stored.entry(key(config)).or_default();
-        self.comparisons += stored.len();
-        stored.retain(|stored| {
+        let entries = self.stored.entry(key(config)).or_default();
+        self.comparisons += entries.len();
+        entries.retain(|stored| {
             !is_superset(&config.reads, &stored.reads)
                 || covering_subset(problem, &spent, &stored.spent).is_none()
         });
         let reads = config.reads.as_slice().into();
-        stored.push(StoredConfiguration { reads, spent });
+        entries.push(StoredConfiguration { reads, spent });
     }
 
     /// Returns whether exactly this configuration is currently stored.
@@ -78,8 +78,8 @@ impl DominanceCache {
         let is_same = |stored: &StoredConfiguration| {
             *stored.reads == *config.reads && stored.spent == config.spent
         };
-        let stored = self.stored.get(&key(config));
-        stored.is_some_and(|stored| stored.iter().any(is_same))
+        let entries = self.stored.get(&key(config));
+        entries.is_some_and(|entries| entries.iter().any(is_same))
     }
 
     /// Returns how many pairs of configurations have been compared so far. These comparisons count

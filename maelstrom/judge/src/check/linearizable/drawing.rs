@@ -6,16 +6,20 @@ use std::time::Duration;
 use super::register::KeyHistory;
 use super::window::Window;
 
-/// Draws one bar for each call (operation) in `window`, which is an excerpt of the key's history. `stuck` is the index
-/// of the call that cannot be linearized. That call's bar is labeled "impossible".
+/// Draws one bar for each call (operation) in `window`, which is an excerpt of the key's history. `impossible_call` is
+/// the index of the call that cannot be linearized. Its bar gets a marker.
 ///
 /// Only the order of events matters, so the bars are not to scale. The actual times appear next to the bars.
-pub(super) fn draw_timeline(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> String {
+pub(super) fn draw_timeline(
+    key: &KeyHistory<'_>,
+    window: &Window,
+    impossible_call: usize,
+) -> String {
     let calls = || window.calls.iter().map(|&call| &key.calls[call]);
     let endpoints = calls().flat_map(|call| [Some(call.invoked), call.returned]);
     let mut times: Vec<usize> = endpoints.flatten().collect();
     times.sort();
-    let column = |time: usize| 2 * times.partition_point(|&m| m < time);
+    let column = |time: usize| 2 * times.partition_point(|&other| other < time);
     let width = 2 * times.len();
     let names: Vec<String> = calls().map(|call| key.describe_op(call.op)).collect();
     let name_width = names.iter().map(|name| name.chars().count()).max();
@@ -30,7 +34,7 @@ pub(super) fn draw_timeline(key: &KeyHistory<'_>, window: &Window, stuck: usize)
             "",
             "─".repeat(end_column - start_column - 1)
         );
-        let marker = if index == stuck {
+        let marker = if index == impossible_call {
             "  <- impossible"
         } else {
             ""

@@ -23,7 +23,7 @@ use crate::edn::Value;
 const MAX_LISTED: usize = 8;
 
 /// The maximum number of calls that `fallback_window` includes before the stuck call.
-const CONTEXT_CALLS: usize = 6;
+const MAX_FALLBACK_CALLS: usize = 6;
 
 /// The maximum number of calls to draw for a conflict between values.
 const MAX_DRAWN: usize = 24;
@@ -46,8 +46,8 @@ pub(super) fn explain_unique_writes_violation(
 ) -> Explanation {
     let stuck = violation.call;
     let returned = key.calls[stuck].returned;
-    let earlier = key.calls.iter().filter(|call| call.returned.is_some());
-    let earlier = earlier.filter(|call| call.returned < returned).count();
+    let answered = key.calls.iter().filter(|call| call.returned.is_some());
+    let earlier_count = answered.filter(|call| call.returned < returned).count();
     let (calls, omitted) = calls_to_draw(&violation);
     let window = Window {
         calls,
@@ -57,7 +57,7 @@ pub(super) fn explain_unique_writes_violation(
     let mut text = format!(
         "{}.\n{}{}\nNo other operation sets these values, so these operations cannot be ordered:\n{}",
         headline(key, stuck),
-        describe_ordered_prefix(earlier),
+        describe_ordered_prefix(earlier_count),
         describe_conflict(key, &violation.conflict.reason),
         draw_timeline(key, &window, stuck)
     );
@@ -241,7 +241,7 @@ pub(super) fn explain_stuck(
         Some(_) => "Whatever the register held before, these operations cannot be ordered:",
         None => "The preceding operations:",
     };
-    let window = window.unwrap_or_else(|| context_window(key, stuck));
+    let window = window.unwrap_or_else(|| fallback_window(key, stuck));
     text += &format!("{title}\n{}", draw_timeline(key, &window, stuck));
     if !window.indeterminate.is_empty() {
         text += &format!(
@@ -284,15 +284,15 @@ fn describe_possible_values(
 }
 
 /// Returns the values that unanswered calls could produce from `states`, including `states` itself.
-/// Each call may take effect any number of times, but must have been invoked before the history
-/// index `deadline`.
+/// Each call may take effect any number of times, but its invocation must precede the history index
+/// `invoked_before`.
 fn reachable_states(
     key: &KeyHistory<'_>,
     states: &BTreeSet<Symbol>,
-    deadline: Option<usize>,
+    invoked_before: Option<usize>,
 ) -> BTreeSet<Symbol> {
     let unanswered = key.calls.iter().filter(|call| call.returned.is_none());
-    let unanswered = unanswered.filter(|call| Some(call.invoked) < deadline);
+    let unanswered = unanswered.filter(|call| Some(call.invoked) < invoked_before);
     let unanswered: BTreeSet<RegisterOp> = unanswered.map(|call| call.op).collect();
     let mut possible_states = states.clone();
     loop {
@@ -362,7 +362,7 @@ fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) 
 /// The result contains the stuck call and the last few relevant calls that returned before it. A
 /// call is relevant if it is a setter or overlaps the stuck call. Setters that were still in
 /// progress when the stuck call returned are listed as indeterminate.
-fn context_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
+fn fallback_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let returned = key.calls[stuck].returned;
     let invoked = key.calls[stuck].invoked;
     let mut preceding: Vec<(usize, usize)> = Vec::new();
@@ -380,7 +380,7 @@ fn context_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
         }
     }
     preceding.sort_unstable();
-    let skipped = preceding.len().saturating_sub(CONTEXT_CALLS);
+    let skipped = preceding.len().saturating_sub(MAX_FALLBACK_CALLS);
     let mut calls: Vec<usize> = preceding[skipped..].iter().map(|&(_, call)| call).collect();
     calls.push(stuck);
     calls.sort_by_key(|&call| key.calls[call].invoked);

@@ -163,7 +163,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
         ),
     };
     let unique_writes = UniqueWrites::new(&key.calls, key.symbols.values.len());
-    let first_budget = match &unique_writes {
+    let initial_budget = match &unique_writes {
         Some(unique_writes) if key.calls.len() > UNIQUE_WRITES_BUDGET => {
             return decide_without_search(unique_writes);
         }
@@ -171,7 +171,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
         None => budget / 50,
     };
     let problem = Problem::new(&key.calls);
-    let mut outcome = search(&problem, [NIL], first_budget);
+    let mut outcome = search(&problem, [NIL], initial_budget);
     if outcome == Outcome::Undecided {
         if let Some(unique_writes) = &unique_writes {
             return decide_without_search(unique_writes);
@@ -189,10 +189,10 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
         Outcome::NotLinearizable(Frontier { layer, states }) => {
             // Of the calls that returned, the first `layer` can be linearized, but the next one
             // cannot.
-            let stuck = problem.required[layer as usize].call;
+            let stuck_call = problem.required[layer as usize].call;
             report::not_linearizable(
                 key,
-                explain::explain_stuck(key, stuck, states, layer as usize),
+                explain::explain_stuck(key, stuck_call, states, layer as usize),
             )
         }
         Outcome::Undecided => report::undecided(key, budget),
@@ -212,15 +212,15 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 ///    more writes of that value than the clients invoked.
 /// 4. A depth-first search that memoizes its dead ends. This search gets the whole budget.
 fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
-    let states = problem.optional_states();
-    let per_state_budget = budget / 4 / states.len().max(1);
+    let written_values = problem.optional_states();
+    let per_value_budget = budget / 4 / written_values.len().max(1);
     let reuse_limits = [
         (ReuseLimit::Unlimited, budget / 2),
         (ReuseLimit::Once, budget / 10),
     ];
     let reuse_limits = reuse_limits.into_iter();
-    for (reuse_limit, budget) in
-        reuse_limits.chain(states.map(|state| (ReuseLimit::SharedFor(state), per_state_budget)))
+    for (reuse_limit, budget) in reuse_limits
+        .chain(written_values.map(|value| (ReuseLimit::SharedFor(value), per_value_budget)))
     {
         match sweep(problem, reuse_limit, budget) {
             Outcome::Undecided => {}

@@ -85,14 +85,14 @@ struct Setter {
 
 impl Setters {
     fn new(calls: &[Call]) -> Setters {
-        let mut order: Vec<usize> = (0..calls.len()).collect();
-        order.sort_unstable_by_key(|&index| calls[index].invoked);
+        let mut invocation_order: Vec<usize> = (0..calls.len()).collect();
+        invocation_order.sort_unstable_by_key(|&index| calls[index].invoked);
         let initial = Setter {
             returned: None,
             call: None,
         };
         let mut setters = BTreeMap::from([(NIL, vec![(0, initial)])]);
-        for index in order {
+        for index in invocation_order {
             let call = &calls[index];
             let Some(value) = call.op.written_value() else {
                 continue;
@@ -197,10 +197,10 @@ mod tests {
                 let returned = does_return.then_some(20 * (start + length) + 10 + index);
                 Call { op, invoked: 20 * start + index, returned }
             }).collect();
-            let sets = |call: &Call, value| call.op.written_value() == Some(value);
+            let sets_value = |call: &Call, value| call.op.written_value() == Some(value);
             let is_stale = |call: &Call| {
                 let (Some(value), Some(returned)) = (call.op.required_value(), call.returned) else { return false };
-                let mut setters = calls.iter().filter(|other| sets(other, value) && other.invoked < returned).peekable();
+                let mut setters = calls.iter().filter(|other| sets_value(other, value) && other.invoked < returned).peekable();
                 setters.peek().is_some() && setters.all(|setter| calls.iter().any(|other| {
                     other.op.written_value().is_some_and(|written| written != value)
                         && setter.returned.is_some_and(|time| time < other.invoked)

@@ -68,7 +68,7 @@ pub(super) struct Problem {
     pub optional: Vec<OptionalClass>,
     /// Maps each state to the classes whose calls write that state. The class indices are in
     /// ascending order.
-    by_state: BTreeMap<Symbol, Vec<u32>>,
+    classes_by_state: BTreeMap<Symbol, Vec<u32>>,
     /// The lists of pending calls for all layers, concatenated. A required call is *pending* in
     /// layer *k* if it was in progress when call *k* returned. Each list is in ascending order.
     pending: Vec<u32>,
@@ -95,16 +95,16 @@ impl Problem {
         }
         required.sort_by_key(|call| call.returned);
         let optional = observable_classes(&required, unanswered);
-        let mut by_state: BTreeMap<Symbol, Vec<u32>> = BTreeMap::new();
+        let mut classes_by_state: BTreeMap<Symbol, Vec<u32>> = BTreeMap::new();
         for (index, class) in (0..).zip(&optional) {
             if let Some(state) = class.op.written_value() {
-                by_state.entry(state).or_default().push(index);
+                classes_by_state.entry(state).or_default().push(index);
             }
         }
         let mut problem = Problem {
             required,
             optional,
-            by_state,
+            classes_by_state,
             pending: Vec::new(),
             layer_ends: Vec::new(),
         };
@@ -116,11 +116,11 @@ impl Problem {
     fn compute_pending(&mut self) {
         let mut by_invocation: Vec<u32> = (0..self.required.len() as u32).collect();
         by_invocation.sort_by_key(|&call| self.required[call as usize].invoked);
-        let mut arrivals = by_invocation.into_iter().peekable();
+        let mut upcoming_calls = by_invocation.into_iter().peekable();
         let mut pending: Vec<u32> = Vec::new();
         for (layer, RequiredCall { returned, .. }) in self.required.iter().enumerate() {
             while let Some(call) =
-                arrivals.next_if(|&call| self.required[call as usize].invoked < *returned)
+                upcoming_calls.next_if(|&call| self.required[call as usize].invoked < *returned)
             {
                 insert_sorted(&mut pending, call);
             }
@@ -150,12 +150,12 @@ impl Problem {
 
     /// Returns the indices of the classes whose calls write `state`, in ascending order.
     pub fn classes_setting(&self, state: Symbol) -> &[u32] {
-        self.by_state.get(&state).map_or(&[], Vec::as_slice)
+        self.classes_by_state.get(&state).map_or(&[], Vec::as_slice)
     }
 
     /// Returns every state that some unanswered call writes.
     pub fn optional_states(&self) -> impl ExactSizeIterator<Item = Symbol> {
-        self.by_state.keys().copied()
+        self.classes_by_state.keys().copied()
     }
 
     /// Returns the operation of a required call.

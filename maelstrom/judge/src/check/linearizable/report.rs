@@ -19,14 +19,14 @@ const MAX_EXAMPLES: usize = 10;
 /// indices into `key.calls`, or `None` if the linearization is unknown.
 pub(super) fn linearizable(key: &KeyHistory<'_>, order: Option<&[usize]>) -> KeyAnalysis {
     let configs = order.map(|order| final_configuration(key, order));
-    let linearizable = Value::map([
+    let report = Value::map([
         ("valid?", Value::Bool(true)),
         ("configs", Value::list(configs)),
         ("final-paths", Value::List([].into())),
     ]);
     KeyAnalysis {
         verdict: Verdict::Valid,
-        linearizable,
+        linearizable: report,
         failure: None,
     }
 }
@@ -39,13 +39,13 @@ fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
         let next = key.calls[call].op.step(state);
         next.expect("the search found a legal order")
     });
-    let mut returns = order.iter().rev().map(|&call| key.calls[call].returned);
+    let mut return_indices = order.iter().rev().map(|&call| key.calls[call].returned);
     let mut used = vec![false; key.calls.len()];
     order.iter().for_each(|&call| used[call] = true);
     let unused = key.calls.iter().zip(used);
     let unused = unused.filter(|(call, used)| call.returned.is_none() && !used);
     let pending = unused.filter_map(|(call, _)| operation_edn(key, call.invoked));
-    let last = returns.find_map(|returned| operation_edn(key, returned?));
+    let last = return_indices.find_map(|returned| operation_edn(key, returned?));
     configuration_edn(key, state, last, pending.collect())
 }
 
@@ -78,8 +78,8 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
         .returned
         .expect("only a call that returned can be stuck");
     let completion = operation_edn(key, returned);
-    let previous = key.previous_ok(returned);
-    let previous = previous.and_then(|op| operation_edn(key, op.index));
+    let previous_ok = key.previous_ok(returned);
+    let previous_ok = previous_ok.and_then(|op| operation_edn(key, op.index));
     let pending = key.calls.iter().filter(|other| {
         other.invoked < returned && other.returned.is_none_or(|time| time >= returned)
     });
@@ -87,37 +87,37 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
         .filter_map(|call| operation_edn(key, call.invoked))
         .collect();
     let examples = || states.iter().take(MAX_EXAMPLES);
-    let configs =
-        examples().map(|&state| configuration_edn(key, state, previous.clone(), pending.clone()));
+    let configs = examples()
+        .map(|&state| configuration_edn(key, state, previous_ok.clone(), pending.clone()));
     let step = |op: Value, model: Value| Value::map([("op", op), ("model", model)]);
     let paths = examples().map(|&state| {
         let current_value = key.value(state);
         let description = key.describe_op(call.op);
         let message = format!("can't {description} when the register is {current_value}");
-        let previous_step = previous
+        let previous_step = previous_ok
             .clone()
             .map(|op| step(op, register_edn(key, state)));
         let illegal_step = knossos_record("Inconsistent", "msg", message.into());
         let illegal_step = step(completion.clone().into(), illegal_step);
         Value::vector(previous_step.into_iter().chain([illegal_step]))
     });
-    let linearizable = Value::map([
+    let report = Value::map([
         ("valid?", Value::Bool(false)),
         ("op", completion.clone().into()),
-        ("previous-ok", previous.clone().into()),
-        ("last-op", previous.clone().into()),
+        ("previous-ok", previous_ok.clone().into()),
+        ("last-op", previous_ok.clone().into()),
         ("configs", Value::list(configs)),
         ("final-paths", Value::list(paths)),
     ]);
-    let others = calls.into_iter().filter(|call| *call != stuck);
-    let evidence = others.chain([stuck]).map(|call| key.calls[call]);
+    let other_calls = calls.into_iter().filter(|call| *call != stuck);
+    let evidence = other_calls.chain([stuck]).map(|call| key.calls[call]);
     let evidence: Vec<usize> = evidence
         .map(|call| call.returned.unwrap_or(call.invoked))
         .collect();
     let failure = Contradiction::new("not-linearizable", text, evidence);
     KeyAnalysis {
         verdict: Verdict::Invalid,
-        linearizable,
+        linearizable: report,
         failure: Some(failure.about(Flaw::Stale, Some(key.key.clone()), Vec::new())),
     }
 }

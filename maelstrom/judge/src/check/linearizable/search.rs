@@ -125,7 +125,7 @@ struct Frame {
     /// after all other moves have failed.
     moves: Vec<Move>,
     /// Whether the moves that spend unanswered calls have been added to `moves`.
-    tried_unanswered: bool,
+    has_added_unanswered_moves: bool,
     /// The combined cause of this frame's failed moves. If at least this many calls of each class
     /// are spent, every move tried so far fails or is unavailable.
     cause: ClassCounts,
@@ -146,7 +146,7 @@ impl Search<'_> {
             if let Some(next) = frame.moves.pop() {
                 return Some(next);
             }
-            if frame.tried_unanswered {
+            if frame.has_added_unanswered_moves {
                 self.backtrack();
                 continue;
             }
@@ -160,7 +160,7 @@ impl Search<'_> {
             };
             self.effort += paths.effort;
             frame.moves = paths.moves;
-            frame.tried_unanswered = true;
+            frame.has_added_unanswered_moves = true;
             // Some moves were unavailable because too many calls of a class were already spent. Add
             // those counts to the cause.
             for (class, count) in paths.blocking_limits.iter() {
@@ -181,7 +181,7 @@ impl Search<'_> {
         self.path.push(Frame {
             moves: self.problem.moves(&last_move.to),
             last_move,
-            tried_unanswered: false,
+            has_added_unanswered_moves: false,
             cause: ClassCounts::default(),
         });
     }

@@ -72,7 +72,8 @@ impl Layer {
     /// Adds a configuration, unless a known configuration dominates it.
     fn add(&mut self, problem: &Problem, config: Configuration) {
         if self.seen.find_dominating(problem, &config).is_none() {
-            self.seen.insert(problem, &config, config.spent.clone());
+            let used_unanswered_calls = config.spent.clone();
+            self.seen.insert(problem, &config, used_unanswered_calls);
             self.unexpanded.push(config);
         }
     }

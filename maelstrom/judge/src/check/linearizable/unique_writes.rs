@@ -148,7 +148,7 @@ impl<'a> UniqueWrites<'a> {
 
 /// Finds the two most recently invoked blocks in every prefix of `blocks`. Entry `n` of the result covers
 /// `blocks[..n]`. It holds the index of the block with the latest invocation, followed by the index of the runner-up.
-fn latest_invoked_blocks(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
+fn latest_invoked_by_prefix(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
     let invoked = |block: Option<usize>| block.map(|block| blocks[block].invoked.0);
     let mut latest = vec![[None; 2]];
     for block in (0..blocks.len()).map(Some) {
@@ -164,7 +164,7 @@ fn latest_invoked_blocks(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
 
 /// Finds two interleaved blocks. `blocks` must be sorted by earliest return.
 fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
-    let latest = latest_invoked_blocks(blocks);
+    let latest = latest_invoked_by_prefix(blocks);
     (0..blocks.len()).find_map(|index| {
         let block = blocks[index];
         let predecessor_count = blocks.partition_point(|other| other.returned.0 < block.invoked.0);
@@ -176,7 +176,7 @@ fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
 
 /// Returns every value that the register can hold at the end of a linearization of `blocks`.
 fn last_values(blocks: &[Block]) -> BTreeSet<Symbol> {
-    let latest = latest_invoked_blocks(blocks)[blocks.len()];
+    let latest = latest_invoked_by_prefix(blocks)[blocks.len()];
     let may_be_last = |&index: &usize| {
         let mut others = latest.into_iter().flatten();
         let other = others.find(|&other| other != index);

@@ -53,18 +53,18 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let invoked_calls: Vec<usize> = (0..calls.len())
         .filter(|&call| calls[call].invoked < end)
         .collect();
-    let returns = invoked_calls
+    let return_times = invoked_calls
         .iter()
         .filter_map(|&call| calls[call].returned);
-    let mut returns: Vec<usize> = returns.filter(|&time| time <= end).collect();
-    returns.sort();
-    let mut window = (1..=returns.len().min(MAX_LENGTH)).find_map(|length| {
+    let mut return_times: Vec<usize> = return_times.filter(|&time| time <= end).collect();
+    return_times.sort();
+    let mut window = (1..=return_times.len().min(MAX_LENGTH)).find_map(|length| {
         // The window covers the last `length` returns, so it starts just after the preceding
         // return.
-        let start = returns
+        let start = return_times
             .len()
             .checked_sub(length + 1)
-            .map(|last| returns[last] + 1);
+            .map(|last| return_times[last] + 1);
         let window = Window::between(start, end, calls, &invoked_calls);
         window.is_violation(calls, None).then_some(window)
     })?;
@@ -145,19 +145,19 @@ impl Window {
     /// let `extra_call` take effect.
     fn is_violation(&self, calls: &[Call], extra_call: Option<Call>) -> bool {
         let problem = self.to_problem(calls, extra_call);
-        let mut states = BTreeSet::from([NIL]);
+        let mut initial_states = BTreeSet::from([NIL]);
         if !self.from_start {
             let required = problem.required.iter().map(|call| call.op);
             let optional = problem.optional.iter().map(|class| class.op);
-            states.extend(
+            initial_states.extend(
                 required
                     .chain(optional)
                     .filter_map(|op| op.required_value()),
             );
-            states.insert(UNUSED_VALUE);
+            initial_states.insert(UNUSED_VALUE);
         }
         matches!(
-            search(&problem, states, BUDGET),
+            search(&problem, initial_states, BUDGET),
             Outcome::NotLinearizable(_)
         )
     }

@@ -24,12 +24,12 @@ pub(super) fn build_charts(parsed: &ParsedHistory) -> Vec<Chart> {
         marks: Vec::new(),
     };
     let lag_by_poll = lag::measure(parsed).by_poll;
-    let lag = lag_by_poll.iter().map(in_seconds).collect();
+    let lag_points = lag_by_poll.iter().map(in_seconds).collect();
     vec![
         line_chart(
             "Realtime lag: the age of the oldest message that a poll missed",
             "s",
-            lag,
+            lag_points,
             false,
         ),
         line_chart(

@@ -48,8 +48,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
             }
         }
     });
-    let is_untested = graph.is_empty() && real_time.is_empty() && parsed.has_operations;
-    if is_untested && parsed.rules == Rules::Jepsen {
+    let has_no_dependencies = graph.is_empty() && real_time.is_empty() && parsed.has_operations;
+    if has_no_dependencies && parsed.rules == Rules::Jepsen {
         anomalies.add(ErrorType::EmptyTransactionGraph, Anomaly::NoDependencies);
     }
     for scc in cyclic_components(&graph, &real_time) {
@@ -64,11 +64,11 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         // that both sends and polls.
         let components =
             Components::from_edges(scc.len(), write_read_edges.iter().copied()).members;
-        let component = components
+        let cyclic_sccs = components
             .into_iter()
             .filter(|component| component.len() > 1);
         // The error types have Jepsen's names. PL-2 is Adya's name for Read Committed.
-        let (cycle_error, component_error, members) = match component.min_by_key(Vec::len) {
+        let (cycle_error, component_error, members) = match cyclic_sccs.min_by_key(Vec::len) {
             Some(component) => {
                 let is_member = |position: &usize| component.binary_search(position).is_ok();
                 write_read_edges.retain(|(writer, reader)| is_member(writer) && is_member(reader));
@@ -93,8 +93,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         };
         let members = members.into_iter().map(|position| scc[position]).collect();
         anomalies.add(component_error, Anomaly::Component(members));
-        let mut paths = PathFinder::new(scc.len(), search_edges.into_iter());
-        let shortest_cycle = paths.shortest_cycle(write_read_edges.into_iter(), |_| true);
+        let mut path_finder = PathFinder::new(scc.len(), search_edges.into_iter());
+        let shortest_cycle = path_finder.shortest_cycle(write_read_edges.into_iter(), |_| true);
         let shortest_cycle =
             shortest_cycle.expect("real time is acyclic, so every cycle has a write-read edge");
         let walk: Vec<OpId> = shortest_cycle

@@ -86,12 +86,12 @@ pub(super) fn find_phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>
 /// A polled pair *looks reversed* if swapping its two fields makes it match an acknowledged send. The function returns
 /// true if `phantom_record` and at least 90% of all polled pairs look reversed. It does not require 100%, because sends
 /// may have timed out or the log may have other bugs.
-fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) -> bool {
-    let pairs = |logs: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey| {
+fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, phantom_record: &Record) -> bool {
+    let pairs = |select_records: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey| {
         parsed
             .ops
             .iter()
-            .flat_map(logs)
+            .flat_map(select_records)
             .flat_map(|(key, records)| records.iter().map(|record| (*key, record)))
     };
     let integer_pair = |key: Key, record: &Record| {
@@ -111,7 +111,7 @@ fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) ->
     let reversed_count = polled_pairs()
         .filter(|(key, record)| is_reversed(*key, record))
         .count();
-    is_reversed(key, example) && 10 * reversed_count >= 9 * polled_pairs().count()
+    is_reversed(key, phantom_record) && 10 * reversed_count >= 9 * polled_pairs().count()
 }
 
 /// Finds a key that appears in poll results, but always with an empty list of messages. Jepsen's checker crashes on
@@ -178,16 +178,16 @@ pub(super) fn find_lost_writes(
     anomalies: &mut Anomalies,
 ) {
     for (key, (info, order)) in parsed.keys.iter().zip(orders).enumerate() {
-        let with_indices = info.messages.iter().zip(&order.first_index);
-        let max_read_index = with_indices
+        let with_first_index = info.messages.iter().zip(&order.first_index);
+        let max_read_index = with_first_index
             .filter(|(m, _)| m.first_read.is_some())
             .filter_map(|(_, first)| *first)
             .max();
         let Some(max_read_index) = max_read_index else {
             continue;
         };
-        let mut readers = order.messages_at[max_read_index].iter();
-        let reader = readers.find_map(|&message| info.messages[message].first_read);
+        let mut highest_messages = order.messages_at[max_read_index].iter();
+        let reader = highest_messages.find_map(|&message| info.messages[message].first_read);
         let reader = reader.expect("the message at this index was read");
         for (index, messages) in order.messages_at[..=max_read_index].iter().enumerate() {
             for &message in messages {

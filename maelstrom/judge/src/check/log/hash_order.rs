@@ -37,8 +37,8 @@ fn hash_long(n: i64) -> u32 {
     if n == 0 {
         return 0;
     }
-    let low = mix(0, n as u32);
-    finish(mix(low, (n >> 32) as u32), 8)
+    let hash_of_low_half = mix(0, n as u32);
+    finalize(mix(hash_of_low_half, (n >> 32) as u32), 8)
 }
 
 /// Applies Murmur3 to the result of Java's `String.hashCode`.
@@ -49,7 +49,7 @@ fn hash_string(s: &str) -> u32 {
     if code == 0 {
         return 0;
     }
-    finish(mix(0, code), 4)
+    finalize(mix(0, code), 4)
 }
 
 /// Mixes one block into a Murmur3 hash.
@@ -65,7 +65,7 @@ fn mix(hash: u32, block: u32) -> u32 {
 }
 
 /// Applies Murmur3's finalizer for an input of `length` bytes.
-fn finish(hash: u32, length: u32) -> u32 {
+fn finalize(hash: u32, length: u32) -> u32 {
     let hash = hash ^ length;
     let hash = (hash ^ hash >> 16).wrapping_mul(0x85eb_ca6b);
     let hash = (hash ^ hash >> 13).wrapping_mul(0xc2b2_ae35);

@@ -41,12 +41,12 @@ pub(super) struct Lags {
 /// Measures the lag of every successful poll.
 pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
     let mut by_poll = Vec::new();
-    let growth = log_growth(parsed);
-    let mut processes: BTreeMap<Process, Positions> = BTreeMap::new();
+    let growth_by_key = log_growth(parsed);
+    let mut positions_by_process: BTreeMap<Process, Positions> = BTreeMap::new();
     let mut worst: Option<(Duration, Duration, Process, Key)> = None;
     for op in parsed.ops.iter().filter(|op| op.kind == Kind::Ok) {
         let process = op.completion.process;
-        let positions = processes.entry(process).or_default();
+        let positions = positions_by_process.entry(process).or_default();
         if let Some(keys) = &op.assigned_keys {
             positions.assign(keys, parsed);
         } else if op.completion.f != "send" {
@@ -54,7 +54,7 @@ pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
             let time = op.invocation.time;
             let mut max_poll_lag = Duration::ZERO;
             for &(key, position) in &positions.entries {
-                let lag = match growth[key].first_exceeded_at(position) {
+                let lag = match growth_by_key[key].first_exceeded_at(position) {
                     Some(behind_since) => time.saturating_sub(behind_since),
                     None => Duration::ZERO,
                 };
@@ -101,7 +101,7 @@ struct LogGrowth(Vec<(i64, Duration)>);
 impl LogGrowth {
     /// Records that `offset` was observed at `time`. Does nothing unless `offset` is a new maximum.
     fn record_offset(&mut self, offset: i64, time: Duration) {
-        if self.0.last().is_none_or(|(end, _)| offset > *end) {
+        if self.0.last().is_none_or(|(highest, _)| offset > *highest) {
             self.0.push((offset, time));
         }
     }
@@ -109,22 +109,22 @@ impl LogGrowth {
     /// Returns the time at which an offset above `position` was first observed, or `None` if there
     /// was no such offset.
     fn first_exceeded_at(&self, position: i64) -> Option<Duration> {
-        let next = self.0.partition_point(|(end, _)| *end <= position);
+        let next = self.0.partition_point(|(highest, _)| *highest <= position);
         self.0.get(next).map(|(_, time)| *time)
     }
 }
 
 /// Returns the growth of each key's log.
 fn log_growth(parsed: &ParsedHistory) -> Vec<LogGrowth> {
-    let mut growth = vec![LogGrowth::default(); parsed.keys.len()];
+    let mut growth_by_key = vec![LogGrowth::default(); parsed.keys.len()];
     for op in parsed.ops.iter().filter(|op| op.kind != Kind::Fail) {
         for (key, records) in op.sends.iter().chain(&op.polls) {
             if let Some(offset) = max_offset(records) {
-                growth[*key].record_offset(offset, op.completion.time);
+                growth_by_key[*key].record_offset(offset, op.completion.time);
             }
         }
     }
-    growth
+    growth_by_key
 }
 
 fn max_offset(records: &[Record]) -> Option<i64> {

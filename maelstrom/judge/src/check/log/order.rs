@@ -22,7 +22,7 @@ pub(super) struct VersionOrder {
     pub(super) representative: Vec<Message>,
     /// For each message, the last index at which it is the representative, or `None` if there is no
     /// such index.
-    index_of: Vec<Option<usize>>,
+    representative_index: Vec<Option<usize>>,
     /// For each message, the first index at which it was seen.
     pub(super) first_index: Vec<Option<usize>>,
     /// For each message, the last index at which it was seen.
@@ -33,13 +33,19 @@ impl VersionOrder {
     /// Returns the index of `to` minus the index of `from`. Returns `None` if either message is not
     /// a representative.
     pub(super) fn distance(&self, from: Message, to: Message) -> Option<i64> {
-        let (from, to) = (self.index_of[from]?, self.index_of[to]?);
+        let (from, to) = (
+            self.representative_index[from]?,
+            self.representative_index[to]?,
+        );
         Some(to as i64 - from as i64)
     }
 
     /// Returns the indices strictly between two messages.
     pub(super) fn indices_between(&self, from: Message, to: Message) -> std::ops::Range<usize> {
-        match (self.index_of[from], self.index_of[to]) {
+        match (
+            self.representative_index[from],
+            self.representative_index[to],
+        ) {
             (Some(from), Some(to)) if from < to => from + 1..to,
             _ => 0..0,
         }
@@ -47,7 +53,7 @@ impl VersionOrder {
 
     /// Returns the offset of a message, or `None` if the message is not a representative.
     pub(super) fn offset_of(&self, message: Message) -> Option<i64> {
-        self.index_of[message].map(|index| self.offsets[index])
+        self.representative_index[message].map(|index| self.offsets[index])
     }
 
     /// Builds a log from observed `(offset, message)` pairs. `sort_keys` has one number per
@@ -56,7 +62,7 @@ impl VersionOrder {
         observations.sort();
         observations.dedup();
         let mut order = VersionOrder {
-            index_of: vec![None; sort_keys.len()],
+            representative_index: vec![None; sort_keys.len()],
             first_index: vec![None; sort_keys.len()],
             last_index: vec![None; sort_keys.len()],
             ..VersionOrder::default()
@@ -73,7 +79,7 @@ impl VersionOrder {
             let representative = messages.iter().copied().min_by_key(|&m| sort_keys[m]);
             let representative =
                 representative.expect("an offset is listed because a message was seen there");
-            order.index_of[representative] = Some(index);
+            order.representative_index[representative] = Some(index);
             order.offsets.push(same_offset[0].0);
             order.representative.push(representative);
             order.messages_at.push(messages);
@@ -96,8 +102,8 @@ pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>
     // `latest_offsets[key][message]` is the offset at which the message was last seen. A message
     // nearly always reappears at the same offset, and skipping such repeated observations keeps
     // `observations` small.
-    let messages = parsed.keys.iter().map(|key| vec![None; key.messages.len()]);
-    let mut latest_offsets: Vec<Vec<Option<i64>>> = messages.collect();
+    let no_offsets = parsed.keys.iter().map(|key| vec![None; key.messages.len()]);
+    let mut latest_offsets: Vec<Vec<Option<i64>>> = no_offsets.collect();
     for (id, op) in parsed.ops.iter().enumerate() {
         let sends = if parsed.is_committed(id) {
             &*op.sends
@@ -165,8 +171,8 @@ pub(super) fn find_conflicts(
         occurrences.sort_by_key(|(message, _)| *message);
         for occurrences in occurrences.chunk_by(|a, b| a.0 == b.0) {
             let message = occurrences[0].0;
-            let reader = parsed.keys[key].messages[message].first_read;
-            let ops = [writer(&message)].into_iter().chain(reader).collect();
+            let first_reader = parsed.keys[key].messages[message].first_read;
+            let ops = [writer(&message)].into_iter().chain(first_reader).collect();
             let offsets = occurrences.iter().map(|(_, offset)| *offset).collect();
             let kind = ViolationKind::Duplicate { offsets };
             anomalies.add_violation(ErrorType::Duplicate, key, vec![message], ops, kind);

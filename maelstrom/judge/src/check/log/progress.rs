@@ -83,7 +83,7 @@ pub(super) fn find_jumps(
     anomalies: &mut Anomalies,
 ) {
     let is_jepsen = parsed.rules == Rules::Jepsen;
-    for progress in [POLL_RULES, SEND_RULES] {
+    for progress_rules in [POLL_RULES, SEND_RULES] {
         let mut processes: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
         for (id, op) in parsed.ops.iter().enumerate() {
             let positions = processes.entry(op.completion.process).or_default();
@@ -92,13 +92,13 @@ pub(super) fn find_jumps(
             // positions. An assignment that definitely failed has no effect.
             if let Some(keys) = &op.assigned_keys
                 && op.kind != Kind::Fail
-                && (progress.is_reset_by_assignment || is_jepsen)
+                && (progress_rules.is_reset_by_assignment || is_jepsen)
             {
                 let keeps_positions = is_jepsen || !op.seeks_to_beginning();
                 let keys: BTreeSet<&Key> = keys.iter().filter(|_| keeps_positions).collect();
                 positions.retain(|key, _| keys.contains(key));
             }
-            for (key, records) in (progress.messages)(op) {
+            for (key, records) in (progress_rules.messages)(op) {
                 let mut check_step = |from: Position, to: Position, errors: &JumpErrors| {
                     let (Some(previous), Some(next)) = (from.1, to.1) else {
                         return;
@@ -125,16 +125,20 @@ pub(super) fn find_jumps(
                     check_step(
                         position_of(&pair[0]),
                         position_of(&pair[1]),
-                        &progress.within_operation,
+                        &progress_rules.within_operation,
                     );
                 }
                 let first = records.first().map_or((id, None), position_of);
                 let last = records.last().map_or((id, None), position_of);
-                if !(progress.advances_position)(op.kind) {
+                if !(progress_rules.advances_position)(op.kind) {
                     continue;
                 }
                 if let Some(previous_position) = positions.get(key) {
-                    check_step(*previous_position, first, &progress.between_operations);
+                    check_step(
+                        *previous_position,
+                        first,
+                        &progress_rules.between_operations,
+                    );
                 }
                 // Under `Rules::Definition`, an operation updates the position only if it succeeded
                 // and has messages. Jepsen also updates the position after an empty poll or a send

@@ -67,7 +67,7 @@ pub(super) fn find_unreached(
     }
     for reader in readers.values() {
         if reader.empty_polls >= EMPTY_POLLS_MIN {
-            reader.find_missing(parsed, orders, anomalies);
+            reader.report_unreached(parsed, orders, anomalies);
         }
     }
 }
@@ -76,7 +76,7 @@ impl Reader {
     /// Reports this reader's unreached messages. A message is unreached if it meets three
     /// conditions: it was acknowledged before the reader started, some client polled it, and it
     /// lies beyond the reader's last position.
-    fn find_missing(
+    fn report_unreached(
         &self,
         parsed: &ParsedHistory,
         orders: &[VersionOrder],
@@ -84,15 +84,16 @@ impl Reader {
     ) {
         let assignment = &parsed.ops[self.assignment];
         for (&key, &position) in &self.positions {
-            let (info, order) = (&parsed.keys[key].messages, &orders[key]);
+            let (message_details, order) = (&parsed.keys[key].messages, &orders[key]);
             let writer = |message: Message| parsed.writer(key, message);
-            let is_missing = |&message: &Message| {
+            let is_unreached = |&message: &Message| {
                 let was_acknowledged = parsed.ops[writer(message)].precedes(assignment);
-                info[message].first_read.is_some()
+                message_details[message].first_read.is_some()
                     && was_acknowledged
                     && order.first_index[message] > position
             };
-            let mut messages: Vec<Message> = (0..info.len()).filter(is_missing).collect();
+            let mut messages: Vec<Message> =
+                (0..message_details.len()).filter(is_unreached).collect();
             messages.sort_by_key(|&message| order.first_index[message]);
             if let Some(&first) = messages.first() {
                 let ops = vec![writer(first), self.last_poll];

@@ -23,12 +23,12 @@ const LONG_EXAMPLES_MAX: usize = 8;
 
 /// The results show an operation in full if it polled at most this many messages. For a larger
 /// poll, they show only the messages that are involved in the anomaly, with some context.
-const POLLED_MAX: usize = 1000;
+const POLLED_MESSAGES_MAX: usize = 1000;
 /// The number of messages to show as context on each side of an involved message.
 const CONTEXT_MESSAGES: usize = 8;
 
 /// The maximum length of a list in an explanation or a counterexample.
-const LISTED_MAX: usize = 8;
+const LISTED_ITEMS_MAX: usize = 8;
 
 /// A summary of all errors of one type, with an explanation of the first occurrence.
 pub(super) struct ErrorSummary {
@@ -146,11 +146,11 @@ impl Report<'_, '_> {
                 }
             }
             let counterexample = affected.map(|(key, messages)| {
-                let messages = messages.iter().take(LISTED_MAX);
+                let messages = messages.iter().take(LISTED_ITEMS_MAX);
                 Counterexample {
-                    key: self.key(key),
+                    key: self.key_edn(key),
                     messages: messages
-                        .map(|&message| self.message(key, message))
+                        .map(|&message| self.message_edn(key, message))
                         .collect(),
                     operations: operations.clone(),
                 }
@@ -177,7 +177,7 @@ impl Report<'_, '_> {
             ),
             Anomaly::Unseen(messages) => {
                 let (key, messages) = &messages[0];
-                let writers = messages.iter().take(LISTED_MAX);
+                let writers = messages.iter().take(LISTED_ITEMS_MAX);
                 let writers = writers.map(|&message| self.parsed.writer(*key, message));
                 (writers.collect(), Some((*key, messages)))
             }
@@ -206,9 +206,13 @@ impl Report<'_, '_> {
     fn describe_violation(&self, error: ErrorType, violation: &Violation) -> (Value, String) {
         let (key, messages, ops) = (violation.key, &violation.messages, &violation.ops);
         let order = &self.orders[key];
-        let key_value = self.key(key);
-        let value = self.message(key, messages[0]);
-        let values = || messages.iter().map(|&message| self.message(key, message));
+        let key_value = self.key_edn(key);
+        let value = self.message_edn(key, messages[0]);
+        let values = || {
+            messages
+                .iter()
+                .map(|&message| self.message_edn(key, message))
+        };
         let messages_text = self.format_messages_with_sends(key, messages);
         let last_op = ops[ops.len() - 1];
         let reader = self.cite_op(last_op);
@@ -292,7 +296,10 @@ impl Report<'_, '_> {
             let offset = order
                 .offset_of(message)
                 .expect("only known offsets are compared");
-            format!("offset {offset} (message {})", self.message(key, message))
+            format!(
+                "offset {offset} (message {})",
+                self.message_edn(key, message)
+            )
         };
         let verb = match error {
             ErrorType::NonmonotonicSend
@@ -307,20 +314,22 @@ impl Report<'_, '_> {
         let mut text = format!(
             "process {} {verb} key {} at {} in operation {}, then at {}{second_op}",
             first.process,
-            self.key(key),
+            self.key_edn(key),
             describe_position(messages[0]),
             first.index,
             describe_position(messages[1])
         );
         entries.push(("delta", delta.into()));
         if error != ErrorType::PollSkip {
-            let values = messages.iter().map(|&message| self.message(key, message));
+            let values = messages
+                .iter()
+                .map(|&message| self.message_edn(key, message));
             entries.push(("values", Value::vector(values)));
         }
         if delta > 1 {
             let skipped_indices = order.indices_between(messages[0], messages[1]);
             let skipped = order.representative[skipped_indices.clone()].iter();
-            let skipped = skipped.map(|&message| self.message(key, message));
+            let skipped = skipped.map(|&message| self.message_edn(key, message));
             let names = format_list(skipped.clone());
             text += &match &order.offsets[skipped_indices] {
                 [only] => format!("; offset {only} (message {names}) was skipped"),
@@ -348,24 +357,25 @@ impl Report<'_, '_> {
     fn describe_unseen(&self, unseen: &[(Key, Vec<Message>)]) -> (Value, String) {
         let by_key = |value_of: &dyn Fn(Key, &[Message]) -> Value| {
             let entries = unseen.iter();
-            let entries = entries.map(|(key, messages)| (self.key(*key), value_of(*key, messages)));
+            let entries =
+                entries.map(|(key, messages)| (self.key_edn(*key), value_of(*key, messages)));
             Value::Map(entries.collect())
         };
         let messages = by_key(&|key, messages| {
             let examples = messages.iter().take(SHORT_EXAMPLES_MAX);
-            Value::list(examples.map(|&message| self.message(key, message)))
+            Value::list(examples.map(|&message| self.message_edn(key, message)))
         });
         let mut ops_iter = self.parsed.ops.iter();
-        let last = ops_iter.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
-        let time = last.map(|op| op.completion.time.as_nanos() as i128);
+        let last_transaction = ops_iter.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
+        let time = last_transaction.map(|op| op.completion.time.as_nanos() as i128);
         let edn = Value::map([
             ("time", time.into()),
             ("unseen", by_key(&|_, messages| messages.len().into())),
             ("messages", messages),
         ]);
-        let key_texts = unseen.iter().take(LISTED_MAX).map(|(key, messages)| {
+        let key_texts = unseen.iter().take(LISTED_ITEMS_MAX).map(|(key, messages)| {
             let messages = self.format_messages_with_sends(*key, messages);
-            format!("key {}: {messages}", self.key(*key))
+            format!("key {}: {messages}", self.key_edn(*key))
         });
         let key_texts: Vec<String> = key_texts.collect();
         let more = match unseen.len() - key_texts.len() {
@@ -382,7 +392,7 @@ impl Report<'_, '_> {
     fn describe_cycle(&self, error: ErrorType, edges: &[Edge]) -> (Value, String) {
         let completion_edn = |op: OpId| self.parsed.ops[op].completion.to_edn();
         let nodes = edges.iter().chain(&edges[..1]).map(|edge| edge.from);
-        let links = edges.iter().map(|edge| {
+        let steps = edges.iter().map(|edge| {
             let (from, to) = (self.cite_op(edge.from), self.cite_op(edge.to));
             let Some((key, message)) = edge.message else {
                 let invocation = self.parsed.ops[edge.to].invocation;
@@ -395,7 +405,7 @@ impl Report<'_, '_> {
                 let text = format!("{from} ended before {to} began (operation {invocation_index})");
                 return (Value::map(edn), text);
             };
-            let (key, message) = (self.key(key), self.message(key, message));
+            let (key, message) = (self.key_edn(key), self.message_edn(key, message));
             let text = format!("{from} sent message {message} of key {key}, which {to} polled");
             let edn = [
                 ("type", Value::keyword("wr")),
@@ -404,10 +414,10 @@ impl Report<'_, '_> {
             ];
             (Value::map(edn), text)
         });
-        let (links, texts): (Vec<Value>, Vec<String>) = links.unzip();
+        let (steps, texts): (Vec<Value>, Vec<String>) = steps.unzip();
         let edn = Value::map([
             ("cycle", Value::vector(nodes.map(completion_edn))),
-            ("steps", Value::list(links)),
+            ("steps", Value::list(steps)),
             ("type", Value::keyword(error.name())),
         ]);
         (edn, texts.join("; "))
@@ -435,11 +445,11 @@ impl Report<'_, '_> {
         (edn, text)
     }
 
-    fn key(&self, key: Key) -> Value {
+    fn key_edn(&self, key: Key) -> Value {
         self.parsed.key(key).clone()
     }
 
-    fn message(&self, key: Key, message: Message) -> Value {
+    fn message_edn(&self, key: Key, message: Message) -> Value {
         self.parsed.message(key, message).clone()
     }
 
@@ -475,22 +485,22 @@ impl Report<'_, '_> {
     fn op_to_edn(&self, op: OpId, key: Key, affected: &[Message]) -> Value {
         let op = &self.parsed.ops[op];
         let polled_count: usize = op.polls.iter().map(|(_, records)| records.len()).sum();
-        if polled_count <= POLLED_MAX {
+        if polled_count <= POLLED_MESSAGES_MAX {
             return op.completion.to_edn();
         }
         let records = op.polls.iter().filter(|(polled_key, _)| *polled_key == key);
         let records: Vec<_> = records.flat_map(|(_, records)| records).collect();
-        let windows = records.iter().enumerate().filter(|(position, _)| {
+        let kept_records = records.iter().enumerate().filter(|(position, _)| {
             let window = position.saturating_sub(CONTEXT_MESSAGES)
                 ..records.len().min(position + CONTEXT_MESSAGES + 1);
             records[window]
                 .iter()
                 .any(|record| affected.contains(&record.message))
         });
-        let pairs = windows.map(|(_, record)| {
-            Value::vector([record.offset.into(), self.message(key, record.message)])
+        let pairs = kept_records.map(|(_, record)| {
+            Value::vector([record.offset.into(), self.message_edn(key, record.message)])
         });
-        let logs = Value::Map([(self.key(key), Value::vector(pairs))].into());
+        let logs = Value::Map([(self.key_edn(key), Value::vector(pairs))].into());
         let mut trimmed = op.completion.clone();
         trimmed.value = Value::vector([Value::vector([Value::keyword("poll"), logs])]);
         trimmed.to_edn()
@@ -526,8 +536,8 @@ fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
 }
 
 fn format_list(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
-    let omitted = items.len().saturating_sub(LISTED_MAX);
-    let items = items.take(LISTED_MAX).map(|item| item.to_string());
+    let omitted = items.len().saturating_sub(LISTED_ITEMS_MAX);
+    let items = items.take(LISTED_ITEMS_MAX).map(|item| item.to_string());
     let mut items: Vec<String> = items.collect();
     if omitted > 0 {
         items.push(format!("{omitted} more"));

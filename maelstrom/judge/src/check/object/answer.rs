@@ -6,7 +6,7 @@ use super::search::{SearchResult, search};
 use super::{Call, Model};
 
 /// A counterexample is minimized only if it has at most this many calls.
-const MAX_MINIMIZED: usize = 300;
+const MAX_CALLS_TO_MINIMIZE: usize = 300;
 
 /// The maximum total number of configurations (search states) to visit while minimizing a
 /// counterexample.
@@ -78,7 +78,7 @@ pub fn judge<M: Model<Op: PartialEq>>(
     match search(model, &calls, are_equal, should_continue) {
         SearchResult::Order(order) => Answer::Order(order),
         SearchResult::Stuck { call, states } => Answer::Contradiction {
-            calls: minimal_counterexample(model, &calls, call, are_equal),
+            calls: minimized_counterexample(model, &calls, call, are_equal),
             stuck: call,
             states,
         },
@@ -88,26 +88,30 @@ pub fn judge<M: Model<Op: PartialEq>>(
 
 /// Returns a small counterexample, as call indices in invocation order. The counterexample covers
 /// only the part of the history up to the return of the `stuck` call.
-fn minimal_counterexample<M: Model>(
+fn minimized_counterexample<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
     stuck: usize,
     are_equal: OpEquality<'_, M::Op>,
 ) -> Vec<usize> {
-    let end = calls[stuck].returned;
-    let invoked_calls: Vec<usize> = (0..calls.len())
-        .filter(|&call| Some(calls[call].invoked) < end)
+    let cutoff = calls[stuck].returned;
+    let relevant_calls: Vec<usize> = (0..calls.len())
+        .filter(|&call| Some(calls[call].invoked) < cutoff)
         .collect();
-    let is_answered = |call: &usize| calls[*call].returned.is_some_and(|time| Some(time) <= end);
+    let is_answered = |call: &usize| {
+        calls[*call]
+            .returned
+            .is_some_and(|time| Some(time) <= cutoff)
+    };
     let mut counterexample: Vec<usize> =
-        invoked_calls.iter().copied().filter(is_answered).collect();
-    let mut visited = 0;
+        relevant_calls.iter().copied().filter(is_answered).collect();
+    let mut total_visits = 0;
     // Returns `(is_counterexample, has_budget)` for `subset`. The check treats all calls outside
     // `subset` as unanswered, which means that they may or may not have taken effect.
     let mut check_subset = |subset: &[usize]| {
         let mut is_kept = vec![false; calls.len()];
         subset.iter().for_each(|&call| is_kept[call] = true);
-        let relaxed_calls: Vec<_> = invoked_calls
+        let relaxed_calls: Vec<_> = relevant_calls
             .iter()
             .map(|&call| Call {
                 returned: calls[call].returned.filter(|_| is_kept[call]),
@@ -120,10 +124,10 @@ fn minimal_counterexample<M: Model>(
             // A single attempt may use only 1/40 of the budget.
             visits < MINIMIZATION_BUDGET / 40
         });
-        visited += attempt_visits;
+        total_visits += attempt_visits;
         (
             matches!(result, SearchResult::Stuck { .. }),
-            visited < MINIMIZATION_BUDGET,
+            total_visits < MINIMIZATION_BUDGET,
         )
     };
     // Most counterexamples involve only the calls shortly before the stuck call. So first try only
@@ -131,27 +135,27 @@ fn minimal_counterexample<M: Model>(
     counterexample.sort_by_key(|&call| calls[call].returned);
     let window_lengths = (0..)
         .map(|power| 1 << power)
-        .take_while(|&length| length <= MAX_MINIMIZED);
+        .take_while(|&length| length <= MAX_CALLS_TO_MINIMIZE);
     for length in window_lengths {
         let window = &counterexample[counterexample.len().saturating_sub(length)..];
-        let (is_contradictory, has_budget) = check_subset(window);
-        if is_contradictory {
+        let (is_counterexample, has_budget) = check_subset(window);
+        if is_counterexample {
             counterexample = window.to_vec();
         }
-        if is_contradictory || !has_budget {
+        if is_counterexample || !has_budget {
             break;
         }
     }
     counterexample.sort_by_key(|&call| calls[call].invoked);
-    if counterexample.len() > MAX_MINIMIZED {
+    if counterexample.len() > MAX_CALLS_TO_MINIMIZE {
         return counterexample;
     }
     let mut is_out_of_budget = false;
     let is_needed = |&call: &usize| call == stuck;
     minimize(counterexample, is_needed, |subset| {
-        let (is_contradictory, has_budget) = (!is_out_of_budget).then(|| check_subset(&subset))?;
-        is_out_of_budget = !is_contradictory && !has_budget;
-        is_contradictory.then_some(subset)
+        let (is_counterexample, has_budget) = (!is_out_of_budget).then(|| check_subset(&subset))?;
+        is_out_of_budget = !is_counterexample && !has_budget;
+        is_counterexample.then_some(subset)
     })
 }
 

@@ -60,18 +60,19 @@ impl CallIndex {
             are_equal,
         );
         let available_count = answered.iter().map(|&call| {
-            let is_invoked =
+            let is_invoked_before_return =
                 |next: &UnansweredCall| Some(calls[next.call].invoked) < calls[call].returned;
-            unanswered.partition_point(is_invoked) as u32
+            unanswered.partition_point(is_invoked_before_return) as u32
         });
         let mut by_invocation: Vec<u32> = (0..answered.len() as u32).collect();
-        let invoked = |call: u32| calls[answered[call as usize]].invoked;
-        by_invocation.sort_by_key(|&call| invoked(call));
+        let invocation_time = |call: u32| calls[answered[call as usize]].invoked;
+        by_invocation.sort_by_key(|&call| invocation_time(call));
         let mut by_invocation = by_invocation.into_iter().peekable();
         let mut in_progress: Vec<u32> = Vec::new();
         let pending = answered.iter().zip(0..).map(|(&call, layer)| {
-            let is_invoked = |&next: &u32| Some(invoked(next)) < calls[call].returned;
-            while let Some(next) = by_invocation.next_if(is_invoked) {
+            let is_invoked_before_return =
+                |&next: &u32| Some(invocation_time(next)) < calls[call].returned;
+            while let Some(next) = by_invocation.next_if(is_invoked_before_return) {
                 in_progress.insert(in_progress.partition_point(|&other| other < next), next);
             }
             let pending = in_progress.clone();
@@ -119,17 +120,20 @@ fn relevant_unanswered<M: Model>(
     let mut relevant: Vec<usize> = Vec::new();
     let mut newly_relevant = answered.to_vec();
     while !newly_relevant.is_empty() {
-        let explains = |call: &usize| {
-            let is_late_enough = |other: &&usize| {
+        let is_relevant = |call: &usize| {
+            let returns_after_invocation = |other: &&usize| {
                 calls[**other]
                     .returned
                     .is_none_or(|time| calls[*call].invoked < time)
             };
-            let mut others = newly_relevant.iter().rev().filter(is_late_enough);
+            let mut others = newly_relevant.iter().rev().filter(returns_after_invocation);
             others.any(|&other| model.may_explain(op(*call), op(other)))
         };
-        let (explaining, rest) = remaining.iter().copied().partition(|call| explains(call));
-        (newly_relevant, remaining) = (explaining, rest);
+        let (found, rest) = remaining
+            .iter()
+            .copied()
+            .partition(|call| is_relevant(call));
+        (newly_relevant, remaining) = (found, rest);
         relevant.extend(&newly_relevant);
     }
     relevant.sort_by_key(|&call| (calls[call].invoked, call));

@@ -29,7 +29,7 @@ const MAX_PROBED_STATES: usize = 16;
 pub(super) struct UsualEffects<S> {
     /// The usual effect of each call, or `None` if the call has not been tried yet. The cache
     /// assumes that the first result it observes for a call is the usual one.
-    usual_results: Vec<Option<Vec<S>>>,
+    usual_effects: Vec<Option<Vec<S>>>,
     /// Maps each state to a pair: the number of calls tried in that state, and a list of the calls
     /// that had an unusual result there. The list becomes `None` if it grows too long.
     exceptions: BTreeMap<Rc<S>, (u32, Option<Vec<u32>>)>,
@@ -40,7 +40,7 @@ pub(super) struct UsualEffects<S> {
 impl<S: Clone + Ord> UsualEffects<S> {
     pub(super) fn new(call_count: usize) -> UsualEffects<S> {
         UsualEffects {
-            usual_results: vec![None; call_count],
+            usual_effects: vec![None; call_count],
             exceptions: BTreeMap::new(),
             has_usual_effects: false,
         }
@@ -67,7 +67,7 @@ impl<S: Clone + Ord> UsualEffects<S> {
             && let Some(unusual_calls) = exceptions
         {
             let result = step(*tried_count);
-            if *self.usual_results[*tried_count as usize].get_or_insert_with(|| result.clone())
+            if *self.usual_effects[*tried_count as usize].get_or_insert_with(|| result.clone())
                 != result
             {
                 unusual_calls.push(*tried_count);

@@ -13,7 +13,7 @@ use crate::check::Verdict;
 /// The maximum number of search states that the checker visits per key. A search that reaches this
 /// limit takes several seconds and uses a few hundred megabytes, assuming that the model's state is
 /// small.
-const BUDGET: usize = 2_000_000;
+const MAX_SEARCH_STATES: usize = 2_000_000;
 
 /// The maximum number of object states to list when a failure is explained.
 const MAX_STATES_SHOWN: usize = 3;
@@ -186,20 +186,25 @@ where
         K: Ord + Debug,
     {
         let calls = self.lock().calls.clone();
-        let mut keys: BTreeMap<K, Vec<usize>> = BTreeMap::new();
+        let mut call_ids_by_key: BTreeMap<K, Vec<usize>> = BTreeMap::new();
         for (call_id, recorded) in calls.iter().enumerate() {
             if let Some(call) = &recorded.call {
-                keys.entry(key(&call.op.0)).or_default().push(call_id);
+                call_ids_by_key
+                    .entry(key(&call.op.0))
+                    .or_default()
+                    .push(call_id);
             }
         }
         let mut judgement = Judgement::default();
         let mut linearization_points = Vec::new();
-        for (key, call_ids) in keys {
+        for (key, call_ids) in call_ids_by_key {
             let key_calls: Vec<_> = call_ids
                 .iter()
                 .filter_map(|&call_id| calls[call_id].call.clone())
                 .collect();
-            let answer = judge(model, &key_calls, &mut |visited| visited < BUDGET);
+            let answer = judge(model, &key_calls, &mut |visited| {
+                visited < MAX_SEARCH_STATES
+            });
             let call_id_at = |position: &usize| call_ids[*position];
             let name = match format!("{key:?}").as_str() {
                 "()" => "the history".to_owned(),
@@ -240,7 +245,7 @@ where
                 Answer::Stopped { placed } => {
                     judgement.verdict = Verdict::Unknown;
                     judgement.text += &format!(
-                        "{name} is undecided: the search visited {BUDGET} states, and found an order of \
+                        "{name} is undecided: the search visited {MAX_SEARCH_STATES} states, and found an order of \
                          {placed} of {} calls\n",
                         key_calls.len()
                     );

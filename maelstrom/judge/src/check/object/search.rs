@@ -45,7 +45,7 @@ pub(super) enum SearchResult<S> {
 }
 
 /// For each attempt, the maximum number of unanswered calls that may take effect in a row.
-const DEPTH_LIMITS: [usize; 4] = [0, 1, 3, usize::MAX];
+const LENGTH_LIMITS: [usize; 4] = [0, 1, 3, usize::MAX];
 
 /// How many frames at the top of the search stack keep their untried moves in memory. A *move* is a
 /// successor configuration. The search rarely backtracks beyond these frames.
@@ -61,10 +61,10 @@ pub(super) fn search<M: Model>(
 ) -> SearchResult<M::State> {
     let call_index = CallIndex::new(model, calls, are_equal);
     let (mut visited, mut max_layer) = (0, 0);
-    for (attempt, max_length) in DEPTH_LIMITS.into_iter().enumerate() {
+    for (attempt, max_length) in LENGTH_LIMITS.into_iter().enumerate() {
         // The caller limits how many configurations the search may visit. Cap the early attempts,
         // so that most of that budget remains for the later attempts.
-        let is_last = attempt + 1 == DEPTH_LIMITS.len();
+        let is_last = attempt + 1 == LENGTH_LIMITS.len();
         let attempt_budget = if is_last {
             usize::MAX
         } else {

@@ -54,9 +54,9 @@ fn read_must_see_completed_write() {
 
 #[test]
 fn unanswered_write_may_take_effect_at_any_time_or_never() {
-    for read_value in [[0, 0], [0, 1], [1, 1]] {
+    for read_values in [[0, 0], [0, 1], [1, 1]] {
         let mut calls = vec![call((true, 1), 0, None)];
-        calls.extend((0..2).map(|i| call((false, read_value[i]), 2 * i + 1, Some(2 * i + 2))));
+        calls.extend((0..2).map(|i| call((false, read_values[i]), 2 * i + 1, Some(2 * i + 2))));
         assert_eq!(linearize(&Register, &calls, 100), Outcome::Linearizable);
     }
     let reverted_write = [

@@ -43,12 +43,12 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
         .iter()
         .map(|(_, completion)| *completion)
         .filter(|completion| contains_element(completion));
-    let known = acks.chain(containing_reads).min_by_key(|op| op.index);
+    let first_sighting = acks.chain(containing_reads).min_by_key(|op| op.index);
 
     let index = |op: Option<&Operation>| op.map_or(-1, |op| op.index as i64);
-    let latency = |read: Option<&Operation>, known: &Operation| {
+    let latency = |read: Option<&Operation>, first_sighting: &Operation| {
         let end_nanos = read.map_or(0, |op| op.time.as_nanos() as i64 + 1);
-        let nanos = (end_nanos - known.time.as_nanos() as i64).max(0);
+        let nanos = (end_nanos - first_sighting.time.as_nanos() as i64).max(0);
         Duration::from_millis(nanos as u64 / 1_000_000)
     };
     let final_reads = || reads.iter().filter(|(op, _)| op.is_final());
@@ -56,21 +56,21 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
         .clients()
         .find(|op| op.is_final())
         .map(|op| op.index);
-    let was_known = known.is_some_and(|known| {
-        final_phase_start.is_some_and(|final_phase_start| known.index < final_phase_start)
+    let was_known_before_final_phase = first_sighting.is_some_and(|first_sighting| {
+        final_phase_start.is_some_and(|final_phase_start| first_sighting.index < final_phase_start)
     });
-    if let Some(known) = known
-        && was_known
+    if let Some(first_sighting) = first_sighting
+        && was_known_before_final_phase
         && final_reads().any(|(_, completion)| !contains_element(completion))
     {
-        return Some((Outcome::Lost, latency(last_present, known)));
+        return Some((Outcome::Lost, latency(last_present, first_sighting)));
     }
-    Some(match (known, last_absent) {
-        (Some(known), _) if index(last_present) > index(last_absent) => {
-            (Outcome::Stable, latency(last_absent, known))
+    Some(match (first_sighting, last_absent) {
+        (Some(first_sighting), _) if index(last_present) > index(last_absent) => {
+            (Outcome::Stable, latency(last_absent, first_sighting))
         }
-        (Some(known), Some(_)) if index(last_absent) > known.index as i64 => {
-            (Outcome::Lost, latency(last_present, known))
+        (Some(first_sighting), Some(_)) if index(last_absent) > first_sighting.index as i64 => {
+            (Outcome::Lost, latency(last_present, first_sighting))
         }
         _ => (Outcome::NeverRead, Duration::ZERO),
     })
@@ -123,10 +123,12 @@ proptest! {
     #[test]
     fn outcomes_match_the_definition(history in histories()) {
         let analysis = check(&history, "add");
-        let outcomes: Vec<_> = (0..80).map_while(|n| Some((n, expected_outcome(&history, n)?))).collect();
+        let outcomes: Vec<_> = (0..80)
+            .map_while(|element| Some((element, expected_outcome(&history, element)?)))
+            .collect();
         let with_outcome = |outcome| {
             let matching = outcomes.iter().filter(move |(_, (actual, _))| *actual == outcome);
-            matching.map(|(n, (_, latency))| (Value::from(*n), *latency))
+            matching.map(|(element, (_, latency))| (Value::from(*element), *latency))
         };
         let values = |outcome| with_outcome(outcome).map(|(value, _)| value).collect::<Vec<_>>();
         prop_assert_eq!(analysis.attempt_count, outcomes.len());

@@ -26,7 +26,7 @@ pub(super) struct Element<'h> {
     /// The completion index of the most recently processed read that contained the element.
     counted_read: Option<usize>,
     /// The number of times that the element occurred in `counted_read`.
-    copies: usize,
+    copies_in_counted_read: usize,
 }
 
 impl Element<'_> {
@@ -67,7 +67,7 @@ impl<'h> Elements<'h> {
                 is_missed_at_end: false,
                 copies_max: 0,
                 counted_read: None,
-                copies: 0,
+                copies_in_counted_read: 0,
             });
         }
     }
@@ -123,10 +123,10 @@ impl<'h> Elements<'h> {
             element.last_present.get_or_insert(read.invocation);
             if element.counted_read != Some(read.completion) {
                 element.counted_read = Some(read.completion);
-                element.copies = 0;
+                element.copies_in_counted_read = 0;
             }
-            element.copies += 1;
-            element.copies_max = element.copies_max.max(element.copies);
+            element.copies_in_counted_read += 1;
+            element.copies_max = element.copies_max.max(element.copies_in_counted_read);
         }
     }
 

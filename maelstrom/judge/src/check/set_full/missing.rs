@@ -9,15 +9,15 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
 /// The maximum number of values that one sentence lists.
-const MAX_LISTED: usize = 10;
+const MAX_LISTED_VALUES: usize = 10;
 
 /// The maximum number of groups to describe. A *group* consists of the values that are missing on
 /// exactly the same nodes. A limit is needed because a large cluster can have nearly as many groups
 /// as lost values.
-const GROUPS_MAX: usize = 3;
+const MAX_LISTED_GROUPS: usize = 3;
 
 /// The number of node names to print before a long list is abbreviated.
-const NAMES_MAX: usize = 3;
+const MAX_LISTED_NAMES: usize = 3;
 
 /// Describes the lost values, with one sentence per group. Each sentence lists the values and the
 /// nodes that lack them. A further sentence is added if the last reads returned values that no
@@ -34,23 +34,23 @@ pub(super) fn describe(
     let reads = history
         .clients()
         .filter(|op| op.kind == Kind::Ok && op.f == "read");
-    let reads_by_name = reads.map(|read| {
+    let reads_with_reader_name = reads.map(|read| {
         let process = || format!("process {}", read.process);
         (node_of(read.process).unwrap_or_else(process), read)
     });
     // A later read overwrites an earlier one in the map. This keeps the last read of each node, or
     // of each process whose node is unknown.
-    let last_reads: BTreeMap<String, &Operation> = reads_by_name.collect();
-    let read_values = last_reads.iter().map(|(name, read)| {
+    let last_reads: BTreeMap<String, &Operation> = reads_with_reader_name.collect();
+    let values_by_reader = last_reads.iter().map(|(name, read)| {
         let values = read.value.as_seq().unwrap_or_default();
         (name, values.iter().collect())
     });
-    let read_values: BTreeMap<&String, BTreeSet<&Value>> = read_values.collect();
+    let values_by_reader: BTreeMap<&String, BTreeSet<&Value>> = values_by_reader.collect();
     let mut groups: BTreeMap<Vec<&str>, Vec<&Value>> = BTreeMap::new();
     for element in lost {
-        let missing_on = read_values
+        let missing_on = values_by_reader
             .iter()
-            .filter(|(_, read_values)| !read_values.contains(element.value));
+            .filter(|(_, values)| !values.contains(element.value));
         let mut missing_on: Vec<&str> = missing_on.map(|(name, _)| name.as_str()).collect();
         // Sort by length first, so that n9 comes before n10.
         missing_on.sort_by_key(|name| (name.len(), *name));
@@ -58,7 +58,7 @@ pub(super) fn describe(
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     groups.sort_by_key(|(_, values)| std::cmp::Reverse(values.len()));
-    let omitted_groups = groups.split_off(groups.len().min(GROUPS_MAX));
+    let omitted_groups = groups.split_off(groups.len().min(MAX_LISTED_GROUPS));
     let groups = groups.into_iter().map(|(names, values)| {
         let count = values.len();
         let subject = match count {
@@ -67,7 +67,7 @@ pub(super) fn describe(
         };
         let location = match names.len() {
             0 => "from earlier reads, but not from the last ones".to_owned(),
-            n if n == read_values.len() && n > 1 => "on every node".to_owned(),
+            n if n == values_by_reader.len() && n > 1 => "on every node".to_owned(),
             // These names refer to client processes, because their nodes are unknown. A client does
             // not store values, so write "did not read" instead of "missing on".
             _ if names[0].starts_with("process ") => {
@@ -87,7 +87,7 @@ pub(super) fn describe(
     }
 
     let added: BTreeSet<&Value> = elements.iter().map(|element| element.value).collect();
-    let never_added = read_values.values().flatten().copied();
+    let never_added = values_by_reader.values().flatten().copied();
     let never_added: BTreeSet<&Value> =
         never_added.filter(|value| !added.contains(value)).collect();
     if !never_added.is_empty() {
@@ -102,7 +102,7 @@ pub(super) fn describe(
 
 /// Formats a list of names. A long list is abbreviated, as in `n0, n1, n2 and 21 others`.
 fn format_names(names: &[&str]) -> String {
-    match names.split_at_checked(NAMES_MAX) {
+    match names.split_at_checked(MAX_LISTED_NAMES) {
         Some((first, others @ [_, _, ..])) => {
             format!("{} and {} others", first.join(", "), others.len())
         }
@@ -113,10 +113,10 @@ fn format_names(names: &[&str]) -> String {
 fn format_values(values: &[&Value]) -> String {
     let mut texts: Vec<String> = values
         .iter()
-        .take(MAX_LISTED)
+        .take(MAX_LISTED_VALUES)
         .map(ToString::to_string)
         .collect();
-    if values.len() > MAX_LISTED {
+    if values.len() > MAX_LISTED_VALUES {
         texts.push("…".to_owned());
     }
     texts.join(", ")

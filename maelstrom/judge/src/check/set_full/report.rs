@@ -83,7 +83,7 @@ pub(super) fn analyze(
             .map(|element| (element.value.clone(), element.copies_max))
             .collect(),
         stable_latencies: sorted(stable.iter().map(|(latency, _)| *latency)),
-        stable_bounds: stable_bounds(history, &stable),
+        stable_bounds: stable_latency_bounds(history, &stable),
         lost_latencies: sorted(lost.iter().map(lost_latency)),
         contradictions,
         explanation,
@@ -115,7 +115,7 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
 /// For each element, take the reads that began after the element became known, in invocation order.
 /// Skip all reads up to and including the last read that missed the element. The bound is the time
 /// from when the element became known until the next read completed.
-fn stable_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Duration> {
+fn stable_latency_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Duration> {
     let reads = history.pairs().filter(|(op, _)| op.f == "read");
     let reads: Vec<(usize, Duration)> = reads
         .filter_map(|(invocation, completion)| {
@@ -206,8 +206,8 @@ impl Analysis for SetAnalysis {
 
     fn findings(&self) -> Vec<Finding> {
         let evidence = self.lost_elements.iter().flat_map(|element| {
-            let known = [Some(element.known), element.last_present];
-            known.into_iter().flatten().chain([element.last_absent])
+            let sightings = [Some(element.known), element.last_present];
+            sightings.into_iter().flatten().chain([element.last_absent])
         });
         let evidence: Vec<usize> = evidence.collect();
         let lost = self.explanation.iter().filter(|_| !self.lost.is_empty());

@@ -54,7 +54,7 @@ fn element_missing_from_last_read_is_lost() {
 }
 
 #[test]
-fn early_miss_only_increases_stable_latency() {
+fn element_missed_by_an_early_read_is_stable_with_nonzero_latency() {
     // The element is known at 10 ms, and the read that misses it begins at 20 ms.
     let text = format!(
         "{ACKED_ADD}1 invoke read nil
@@ -145,12 +145,12 @@ fn indeterminate_final_read_is_ignored() {
 #[test]
 fn reads_are_ordered_by_invocation_time() {
     // The read of process 1 begins before the read of process 2, and ends after it.
-    let check_overlapping_reads = |first: &str, second: &str| {
+    let check_overlapping_reads = |result_1: &str, result_2: &str| {
         outcome_of(&format!(
             "{ACKED_ADD}1 invoke read nil
              2 invoke read nil
-             2 ok read {second}
-             1 ok read {first}"
+             2 ok read {result_2}
+             1 ok read {result_1}"
         ))
     };
     assert_eq!(check_overlapping_reads("[]", "[5]").0, Outcome::Stable);
@@ -158,7 +158,7 @@ fn reads_are_ordered_by_invocation_time() {
 }
 
 #[test]
-fn concurrent_read_may_miss_element() {
+fn read_that_overlaps_the_add_may_miss_the_element() {
     let text = "1 invoke read nil
                 0 invoke add 5
                 0 ok add 5
@@ -202,11 +202,11 @@ fn reading_unacked_element_makes_it_known() {
                 .contains("first read by process 1")
         );
     }
-    let unknown = "0 invoke add 5
+    let never_known = "0 invoke add 5
                    0 info add 5
                    1 invoke read nil
                    1 ok read []";
-    assert_eq!(outcome_of(unknown).0, Outcome::NeverRead);
+    assert_eq!(outcome_of(never_known).0, Outcome::NeverRead);
 }
 
 #[test]

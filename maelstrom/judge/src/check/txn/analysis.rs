@@ -326,12 +326,15 @@ impl TxnAnalysis {
         let occurrences = &self.detected.0[&anomaly];
         let smallest_example = self.smallest_example(occurrences);
         let text = smallest_example.map_or("", |example| &example.text);
-        let more = match occurrences.count {
+        let count_note = match occurrences.count {
             1 => String::new(),
             count => format!(" (the smallest of {count})"),
         };
         let (name, meaning) = (anomaly.name(), anomaly.meaning());
-        let text = format!("{name}: {meaning}{more}\n  {}", text.replace('\n', "\n  "));
+        let text = format!(
+            "{name}: {meaning}{count_note}\n  {}",
+            text.replace('\n', "\n  ")
+        );
         let operations = smallest_example.map_or(&[][..], |example| &example.operations);
         check::Finding::new(name, text, operations)
     }

@@ -66,10 +66,10 @@ impl Class {
     /// with the same shape and a stronger order, because adding process or real-time edges never
     /// removes a cycle.
     pub fn implies(self, other: Class) -> bool {
-        let is_information_flow = |shape| matches!(shape, Shape::G0 | Shape::G1c);
+        let is_in_first_chain = |shape| matches!(shape, Shape::G0 | Shape::G1c);
         self.order <= other.order
             && self.shape <= other.shape
-            && is_information_flow(self.shape) == is_information_flow(other.shape)
+            && is_in_first_chain(self.shape) == is_in_first_chain(other.shape)
     }
 }
 
@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn classes_are_sorted_by_implication() {
+    fn no_class_implies_an_earlier_class() {
         let all: Vec<Class> = Class::all().collect();
         for (i, earlier) in all.iter().enumerate() {
             assert!(earlier.implies(*earlier));

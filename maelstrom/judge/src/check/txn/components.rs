@@ -11,7 +11,7 @@ use super::order::RealTime;
 /// of `graph`, the search follows the real-time order: a committed transaction precedes every
 /// transaction that began after it ended. Each component is sorted, and the components are sorted
 /// by their first transaction.
-pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
+pub fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> {
     let node_count = graph.node_count();
     // To represent the real-time order with few edges, add extra vertices called *moments*. Each
     // moment stands for the completion of one committed transaction. The moments' vertex numbers
@@ -20,30 +20,35 @@ pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     // edge, which comes from the last moment before the transaction's start.
     let predecessor = |vertex: usize, edge_index: usize| match vertex.checked_sub(node_count) {
         Some(moment) => match edge_index {
-            0 => Some(time.ended_at(moment)),
+            0 => Some(real_time.ended_at(moment)),
             1 if moment > 0 => Some(vertex - 1),
             _ => None,
         },
         None => {
-            let links = graph.links_to(vertex);
+            let edges = graph.links_to(vertex);
             let moment = || {
-                time.moment_before(vertex)
-                    .filter(|_| edge_index == links.len())
+                real_time
+                    .moment_before(vertex)
+                    .filter(|_| edge_index == edges.len())
             };
-            let source = links.get(edge_index).map(|edge| edge.source());
+            let source = edges.get(edge_index).map(|edge| edge.source());
             source.or_else(|| Some(node_count + moment()?))
         }
     };
     let mut cyclic_components = Vec::new();
-    for_each_component(node_count + time.moment_count(), predecessor, |component| {
-        if component.len() > 1 {
-            let transactions = component.iter().copied();
-            let mut members: Vec<Node> =
-                transactions.filter(|&vertex| vertex < node_count).collect();
-            members.sort_unstable();
-            cyclic_components.push(members);
-        }
-    });
+    for_each_component(
+        node_count + real_time.moment_count(),
+        predecessor,
+        |component| {
+            if component.len() > 1 {
+                let transactions = component.iter().copied();
+                let mut members: Vec<Node> =
+                    transactions.filter(|&vertex| vertex < node_count).collect();
+                members.sort_unstable();
+                cyclic_components.push(members);
+            }
+        },
+    );
     cyclic_components.sort_unstable();
     cyclic_components
 }
@@ -125,7 +130,7 @@ impl Components {
     /// Computes the components of the graph with the given edges.
     pub fn from_edges(node_count: usize, edges: impl Iterator<Item = (Node, Node)>) -> Components {
         let mut sources = vec![Vec::new(); node_count];
-        edges.for_each(|(first, second)| sources[second].push(first));
+        edges.for_each(|(source, target)| sources[target].push(source));
         let predecessor = |node: Node, edge_index: usize| sources[node].get(edge_index).copied();
         let (mut component_of, mut members) = (vec![0; node_count], Vec::new());
         for_each_component(node_count, predecessor, |component| {
@@ -162,21 +167,21 @@ mod tests {
         let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
         for _ in 0..1_000 {
             let node_count = rng.random_range(1..9);
-            let mut link = || {
+            let mut random_edge = || {
                 (
                     rng.random_range(0..node_count),
                     rng.random_range(0..node_count),
                 )
             };
-            let links: Vec<(Node, Node)> = (0..2 * node_count).map(|_| link()).collect();
+            let edges: Vec<(Node, Node)> = (0..2 * node_count).map(|_| random_edge()).collect();
             let mut reaches = vec![vec![false; node_count]; node_count];
             (0..node_count).for_each(|node| reaches[node][node] = true);
             for _ in 0..node_count {
-                for &(first, second) in &links {
-                    (0..node_count).for_each(|node| reaches[node][second] |= reaches[node][first]);
+                for &(source, target) in &edges {
+                    (0..node_count).for_each(|node| reaches[node][target] |= reaches[node][source]);
                 }
             }
-            let components = Components::from_edges(node_count, links.iter().copied());
+            let components = Components::from_edges(node_count, edges.iter().copied());
             for (a, b) in (0..node_count).flat_map(|a| (0..node_count).map(move |b| (a, b))) {
                 let same_component = components.component_of[a] == components.component_of[b];
                 assert_eq!(same_component, reaches[a][b] && reaches[b][a]);
@@ -186,17 +191,17 @@ mod tests {
     }
 
     #[test]
-    fn implicit_real_time_links_match_explicit_links() {
+    fn implicit_real_time_edges_match_explicit_edges() {
         let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(2);
         for _ in 0..1_000 {
             let node_count = rng.random_range(1..9);
-            let mut link = || {
+            let mut random_edge = || {
                 (
                     rng.random_range(0..node_count),
                     rng.random_range(0..node_count),
                 )
             };
-            let links: Vec<(Node, Node)> = (0..node_count).map(|_| link()).collect();
+            let edges: Vec<(Node, Node)> = (0..node_count).map(|_| random_edge()).collect();
             // The start time of each transaction, and its end time if it committed.
             let spans: Vec<(usize, Option<usize>)> = (0..node_count)
                 .map(|node| {
@@ -207,19 +212,19 @@ mod tests {
                 })
                 .collect();
             let pairs = (0..node_count).flat_map(|a| (0..node_count).map(move |b| (a, b)));
-            let real_time_links =
+            let real_time_edges =
                 pairs.filter(|&(a, b)| spans[a].1.is_some_and(|end| end < spans[b].0));
             let mut expected =
-                Components::from_edges(node_count, links.iter().copied().chain(real_time_links))
+                Components::from_edges(node_count, edges.iter().copied().chain(real_time_edges))
                     .members;
             expected.retain(|members| members.len() > 1);
             expected.sort_unstable();
             let graph = Graph::build(node_count, |node, add_edge| {
-                let links = links.iter().filter(|link| link.1 == node);
-                links.for_each(|link| add_edge(link.0, Relation::Wr));
+                let edges = edges.iter().filter(|edge| edge.1 == node);
+                edges.for_each(|edge| add_edge(edge.0, Relation::Wr));
             });
-            let time = RealTime::new(spans.iter().copied());
-            assert_eq!(cyclic_components(&graph, &time), expected);
+            let real_time = RealTime::new(spans.iter().copied());
+            assert_eq!(cyclic_components(&graph, &real_time), expected);
         }
     }
 }

@@ -153,10 +153,10 @@ impl<'h> Explainer<'_, 'h> {
     pub fn explain_cycle(&self, cycle: &Cycle) -> Example {
         let operations = cycle.nodes.iter();
         let operations = operations.map(|&node| self.txns.all[node].operation);
-        let txn_lines = (1..).zip(operations.clone()).map(|(name, operation)| {
+        let txn_lines = (1..).zip(operations.clone()).map(|(number, operation)| {
             let (process, index) = (operation.process, operation.index);
             let micro_ops = format_transaction(&operation.value);
-            format!("T{name}: {micro_ops} (operation {index}, process {process})")
+            format!("T{number}: {micro_ops} (operation {index}, process {process})")
         });
         let mut lines: Vec<String> = txn_lines.collect();
         let length = cycle.nodes.len();

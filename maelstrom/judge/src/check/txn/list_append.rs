@@ -35,7 +35,7 @@ pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     let mut anomalies = Anomalies::default();
     let parsed =
         Transactions::parse(history, "append").and_then(|txns| Ok((Versions::infer(&txns)?, txns)));
-    let failure = match parsed {
+    let checker_error = match parsed {
         Ok((versions, txns)) => {
             reads::find(&txns, &versions, &mut anomalies);
             lost_update::find(&txns, &mut anomalies);
@@ -55,7 +55,7 @@ pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
         }
         Err(error) => Some(CheckerError::new(error)),
     };
-    TxnAnalysis::new(DataType::List, &requested, anomalies, failure)
+    TxnAnalysis::new(DataType::List, &requested, anomalies, checker_error)
 }
 
 /// Infers the dependencies between transactions from the version orders of the lists.
@@ -83,29 +83,34 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
         }
         // An append depends on the previous append, and on every read that returned the version
         // just before this append.
-        for (step, append) in txn.writes() {
-            let (second, list) = (Access::new(node, step), self.versions.key(append.key));
-            let length = self.versions.length(second);
-            let length = length.expect("every append has a position");
+        for (micro_op_index, append) in txn.writes() {
+            let (second, list) = (
+                Access::new(node, micro_op_index),
+                self.versions.key(append.key),
+            );
+            let length_before = self.versions.length(second);
+            let length_before = length_before.expect("every append has a position");
             let mut add_link = |relation, first| {
                 yield_link(Link {
                     relation,
                     first,
                     second,
                     key: append.key,
-                    version: length.checked_sub(1).map(|last| &list.elements[last]),
+                    version: length_before
+                        .checked_sub(1)
+                        .map(|last| &list.elements[last]),
                     next: Some(append.value),
                 });
             };
-            if let Some(writer) = self.unless_failed(list.last_writer(length)) {
+            if let Some(writer) = self.unless_failed(list.last_writer(length_before)) {
                 add_link(Relation::Ww, writer);
             }
-            list.readers_at(length)
+            list.readers_at(length_before)
                 .for_each(|reader| add_link(Relation::Rw, reader));
         }
         // A read depends on the append of its last element.
-        for (step, read) in txn.reads().filter(|_| txn.is_ok()) {
-            let second = Access::new(node, step);
+        for (micro_op_index, read) in txn.reads().filter(|_| txn.is_ok()) {
+            let second = Access::new(node, micro_op_index);
             if let Some(last) = as_list(read.value).and_then(<[_]>::last)
                 && let writer = self.versions.writer_of_last(second, read.key, last)
                 && let Some(first) = self.unless_failed(writer)

@@ -39,12 +39,14 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
             match (micro_op.is_read, own_read) {
                 (true, None) => *first_read = Some((node, Some(micro_op.value))),
                 (true, Some(_)) | (false, None) => {}
-                (false, Some((_, read))) => updates.extend(read.take().map(|version| Update {
-                    key: micro_op.key,
-                    length: version.as_seq().map_or(0, |list| list.len() as u32),
-                    version,
-                    node,
-                })),
+                (false, Some((_, read_version))) => {
+                    updates.extend(read_version.take().map(|version| Update {
+                        key: micro_op.key,
+                        length: version.as_seq().map_or(0, |list| list.len() as u32),
+                        version,
+                        node,
+                    }))
+                }
             }
         }
     }

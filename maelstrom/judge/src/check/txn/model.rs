@@ -145,15 +145,15 @@ impl Model {
     /// Returns this model and every weaker model that it implies, directly or transitively.
     fn implied_models(&'static self) -> Vec<&'static Model> {
         let mut all = vec![self];
-        let mut next = 0;
-        while let Some(model) = all.get(next) {
+        let mut next_index = 0;
+        while let Some(model) = all.get(next_index) {
             for name in model.implies {
                 let weaker = find_by_name(name).expect("the table names only its own models");
                 if !all.iter().any(|known| known.name == weaker.name) {
                     all.push(weaker);
                 }
             }
-            next += 1;
+            next_index += 1;
         }
         all
     }

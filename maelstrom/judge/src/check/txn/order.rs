@@ -90,7 +90,7 @@ pub fn for_each_successor(
     spans: &[(usize, Option<usize>)],
     mut yield_pair: impl FnMut(usize, usize),
 ) {
-    // Each event is `(time, has_ended, span index)`. At equal times, starts sort before ends.
+    // Each event is `(time, is_end, span index)`. At equal times, starts sort before ends.
     let mut events: Vec<(usize, bool, usize)> = Vec::new();
     for (span, (start, end_time)) in spans.iter().enumerate() {
         events.push((*start, false, span));
@@ -99,8 +99,8 @@ pub fn for_each_successor(
     events.sort_unstable();
     let mut predecessors: Vec<Vec<usize>> = vec![Vec::new(); spans.len()];
     let mut frontier: Vec<usize> = Vec::new();
-    for (_, has_ended, span) in events {
-        if has_ended {
+    for (_, is_end, span) in events {
+        if is_end {
             let superseded = std::mem::take(&mut predecessors[span]);
             frontier.retain(|earlier| !superseded.contains(earlier));
             frontier.push(span);

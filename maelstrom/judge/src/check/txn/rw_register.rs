@@ -42,7 +42,7 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
     let requested = RequestedModels::from_names(models);
     let mut anomalies = Anomalies::default();
     let mut unwritten_value_remark = None;
-    let failure = match Transactions::parse(history, "w") {
+    let checker_error = match Transactions::parse(history, "w") {
         Ok(txns) => {
             let use_real_time =
                 use_real_time && requested.forbids_stale_reads() && txns.has_invocations();
@@ -66,7 +66,7 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
         }
         Err(error) => Some(CheckerError::new(error)),
     };
-    TxnAnalysis::new(DataType::Register, &requested, anomalies, failure)
+    TxnAnalysis::new(DataType::Register, &requested, anomalies, checker_error)
         .with_remark(unwritten_value_remark)
 }
 
@@ -84,25 +84,25 @@ impl<'h> Dependencies<'h> for Registers<'_, 'h> {
         }
         // An *external* read is a read of a key that the transaction has not accessed before. An external write is the
         // transaction's last write to a key.
-        for (step, read) in external_reads(txn).filter(|(_, read)| !read.value.is_nil()) {
-            for first in self.versions.writers(read.key, read.value) {
+        for (micro_op_index, read) in external_reads(txn).filter(|(_, read)| !read.value.is_nil()) {
+            for writer in self.versions.writers(read.key, read.value) {
                 yield_link(Link {
                     relation: Relation::Wr,
-                    first,
-                    second: Access::new(node, step),
+                    first: writer,
+                    second: Access::new(node, micro_op_index),
                     key: read.key,
                     version: Some(read.value),
                     next: None,
                 });
             }
         }
-        for (step, write) in external_writes(txn) {
+        for (micro_op_index, write) in external_writes(txn) {
             let key = write.key;
             let mut add_link = |relation, first, version| {
                 yield_link(Link {
                     relation,
                     first,
-                    second: Access::new(node, step),
+                    second: Access::new(node, micro_op_index),
                     key,
                     version,
                     next: Some(write.value),

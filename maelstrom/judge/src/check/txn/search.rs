@@ -52,14 +52,14 @@ pub struct Cycle {
 /// Finds cycles, using both the links of `graph` and the real-time order. Each component yields at
 /// most one cycle per class. A cycle is omitted if another cycle in the same component already
 /// implies its class.
-pub fn cycles(graph: &Graph, time: &RealTime) -> Vec<Cycle> {
+pub fn cycles(graph: &Graph, real_time: &RealTime) -> Vec<Cycle> {
     let mut local_index = vec![0; graph.node_count()];
-    let cyclic_components = cyclic_components(graph, time).into_iter();
+    let cyclic_components = cyclic_components(graph, real_time).into_iter();
     cyclic_components
         .flat_map(|nodes| {
             let numbered = nodes.iter().enumerate();
             numbered.for_each(|(i, &node)| local_index[node] = i);
-            Component::new(graph, time, &nodes, &local_index).cycles()
+            Component::new(graph, real_time, &nodes, &local_index).cycles()
         })
         .collect()
 }
@@ -111,31 +111,33 @@ struct Component<'a> {
 impl<'a> Component<'a> {
     fn new(
         graph: &Graph,
-        time: &RealTime,
+        real_time: &RealTime,
         nodes: &'a [Node],
         local_index: &[usize],
     ) -> Component<'a> {
         let mut links = vec![Vec::new(); nodes.len()];
-        for (second, &node) in nodes.iter().enumerate() {
+        for (target, &node) in nodes.iter().enumerate() {
             for edge in graph.links_to(node) {
                 // `local_index` also has entries for the nodes of other components, so verify that
                 // the source belongs to this component.
-                let first = local_index[edge.source()];
-                if nodes.get(first) == Some(&edge.source()) {
-                    links[first].push((second, edge.relations()));
+                let source = local_index[edge.source()];
+                if nodes.get(source) == Some(&edge.source()) {
+                    links[source].push((target, edge.relations()));
                 }
             }
         }
-        let realtime = Relations::of(&[Relation::Realtime]);
-        time.for_each_edge(nodes, |first, second| links[first].push((second, realtime)));
+        let real_time_relation = Relations::of(&[Relation::Realtime]);
+        real_time.for_each_edge(nodes, |source, target| {
+            links[source].push((target, real_time_relation))
+        });
         for links in &mut links {
             links.sort_by_key(|link| link.0);
             links.dedup_by(|link, previous| {
-                let is_same = link.0 == previous.0;
-                if is_same {
+                let is_same_target = link.0 == previous.0;
+                if is_same_target {
                     previous.1 = previous.1.union(link.1);
                 }
-                is_same
+                is_same_target
             });
         }
         Component { nodes, links }
@@ -169,17 +171,17 @@ impl<'a> Component<'a> {
     /// `None` if some link has no allowed relation.
     fn classify(&self, walk: &[usize], order: Order) -> Option<Cycle> {
         let next = walk.iter().cycle().skip(1);
-        let link = |(&first, &second): (&usize, &usize)| {
-            let links = &self.links[first];
-            let index = links.binary_search_by_key(&second, |link| link.0);
+        let link = |(&source, &target): (&usize, &usize)| {
+            let links = &self.links[source];
+            let index = links.binary_search_by_key(&target, |link| link.0);
             index.map_or(Relations::default(), |index| links[index].1)
         };
         let links: Vec<Relations> = walk.iter().zip(next).map(link).collect();
         let [write_relations, all_relations] =
             [Shape::G0, Shape::G1c].map(|shape| non_anti_relations(Class { shape, order }));
-        let only_writes = links.iter().all(|link| link.intersects(write_relations));
+        let can_form_g0 = links.iter().all(|link| link.intersects(write_relations));
         let choose_relation = |link: &Relations| {
-            if only_writes {
+            if can_form_g0 {
                 link.intersection(write_relations).next()
             } else if link.contains(Relation::Wr) {
                 // Prefer the read dependency, which is more informative than the write dependency.
@@ -230,9 +232,10 @@ impl<'a> Component<'a> {
         predicate: impl Fn(Relations) -> bool,
     ) -> impl Iterator<Item = (usize, usize)> {
         let numbered = self.links.iter().enumerate();
-        let all = numbered.flat_map(|(first, links)| links.iter().map(move |link| (first, *link)));
+        let all =
+            numbered.flat_map(|(source, links)| links.iter().map(move |link| (source, *link)));
         all.filter(move |&(_, (_, relations))| predicate(relations))
-            .map(|(first, (second, _))| (first, second))
+            .map(|(source, (target, _))| (source, target))
     }
 
     /// Finds a cycle in which every link satisfies `is_allowed` and at least one link satisfies
@@ -276,15 +279,19 @@ impl<'a> Component<'a> {
         // Transaction `t` becomes two product nodes. An anti-dependency leads to node `2 * t + 1`,
         // and any other link leads to node `2 * t`.
         let node_count = 2 * self.nodes.len();
-        let product_node = |node: usize, is_anti: bool| 2 * node + usize::from(is_anti);
+        let product_node = |txn: usize, after_anti: bool| 2 * txn + usize::from(after_anti);
         let anti_links = self.links_matching(is_anti);
         let anti_links = anti_links
-            .map(|(first, second)| (product_node(first, false), product_node(second, true)));
+            .map(|(source, target)| (product_node(source, false), product_node(target, true)));
         let non_anti_links = self
             .links_matching(is_non_anti)
-            .flat_map(|(first, second)| {
-                [false, true]
-                    .map(|is_anti| (product_node(first, is_anti), product_node(second, false)))
+            .flat_map(|(source, target)| {
+                [false, true].map(|after_anti| {
+                    (
+                        product_node(source, after_anti),
+                        product_node(target, false),
+                    )
+                })
             });
         let links: Vec<(usize, usize)> = anti_links.chain(non_anti_links).collect();
         // The pivots are the anti-dependencies, which are the links to odd-numbered product nodes.
@@ -292,13 +299,13 @@ impl<'a> Component<'a> {
         // A walk in the product graph may visit a transaction twice, by making a detour around a
         // `G0` or `G1c` cycle. Reject such a walk. Without the detour, two anti-dependencies would
         // be adjacent, so the cycle is really a `G2`.
-        let is_simple = |walk: &[usize]| {
-            let mut nodes: Vec<usize> = walk.iter().map(|state| state / 2).collect();
+        let has_no_repeated_txn = |walk: &[usize]| {
+            let mut nodes: Vec<usize> = walk.iter().map(|node| node / 2).collect();
             nodes.sort_unstable();
             nodes.windows(2).all(|pair| pair[0] != pair[1])
         };
-        let walk = shortest_cycle(node_count, &links, pivots, is_simple)?;
-        Some(walk.into_iter().map(|state| state / 2).collect())
+        let walk = shortest_cycle(node_count, &links, pivots, has_no_repeated_txn)?;
+        Some(walk.into_iter().map(|node| node / 2).collect())
     }
 }
 
@@ -312,8 +319,8 @@ fn shortest_cycle(
     is_acceptable: impl Fn(&[usize]) -> bool,
 ) -> Option<Vec<usize>> {
     let components = Components::from_edges(node_count, links.iter().copied());
-    let is_within_component = |&(first, second): &(usize, usize)| {
-        components.component_of[first] == components.component_of[second]
+    let is_within_component = |&(source, target): &(usize, usize)| {
+        components.component_of[source] == components.component_of[target]
     };
     let mut paths = PathFinder::new(
         node_count,

@@ -10,11 +10,11 @@ use crate::notation::history;
 /// `txn` is a list of micro-operations, such as `[[:append x 1] [:r y [2 3]]]`. The outcome is `ok` by default. To
 /// choose another outcome, put `fail` or `info` before the list.
 fn entries(process: u64, txn: &str) -> [String; 2] {
-    let (outcome, steps) = match txn.split_once(' ') {
-        Some((outcome @ ("fail" | "info"), steps)) => (outcome, steps),
+    let (outcome, micro_ops) = match txn.split_once(' ') {
+        Some((outcome @ ("fail" | "info"), micro_ops)) => (outcome, micro_ops),
         _ => ("ok", txn),
     };
-    ["invoke", outcome].map(|kind| format!("{process} {kind} txn {steps}"))
+    ["invoke", outcome].map(|kind| format!("{process} {kind} txn {micro_ops}"))
 }
 
 /// Returns a history in which all transactions are concurrent. Each transaction runs in its own process.

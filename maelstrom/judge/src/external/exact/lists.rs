@@ -63,7 +63,7 @@ pub(super) fn resolve_reads(
             .reads()
             .filter(|(_, mop)| !ambiguous_keys.contains(&mop.key))
         {
-            let elements = resolver.checked_elements(reader, mop)?;
+            let elements = resolver.elements_to_check(reader, mop)?;
             let longest = &mut longest[mop.key as usize];
             if elements.iter().zip(&*longest.elements).any(|(a, b)| a != b) {
                 let other_index = txns.all[longest.reader].operation.index;
@@ -88,8 +88,8 @@ pub(super) fn resolve_reads(
     let mut own_appends: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
     let mut reads = Vec::new();
     for (node, txn) in txns.all.iter().enumerate() {
-        let has_constrained_reads = txn.is_ok() && rule != Rule::Uncommitted;
-        for (mop_index, mop) in (0..).zip(&txn.micro_ops).filter(|_| has_constrained_reads) {
+        let must_check_reads = txn.is_ok() && rule != Rule::Uncommitted;
+        for (mop_index, mop) in (0..).zip(&txn.micro_ops).filter(|_| must_check_reads) {
             let own_appends = &mut own_appends[mop.key as usize];
             let own_append_count = own_appends
                 .filter(|(txn, _)| *txn == node)
@@ -122,7 +122,7 @@ fn as_list(value: &Value) -> Option<&[Value]> {
 impl<'h> ListReadResolver<'_, 'h> {
     /// Returns the elements that `read` observed, without the list's initial elements. If the
     /// consistency model allows dirty reads, dirty elements are left out too.
-    fn checked_elements(
+    fn elements_to_check(
         &self,
         reader: Node,
         read: &MicroOp<'h>,
@@ -175,13 +175,13 @@ impl<'h> ListReadResolver<'_, 'h> {
             }
             // A transaction's appends must be adjacent and in order. `ordinal` numbers them from 0,
             // and `is_final` marks the transaction's last append to this key.
-            let is_next = match longest.appends.last() {
+            let is_in_order = match longest.appends.last() {
                 Some((last, _)) if !last.is_final => {
                     (append.txn, append.ordinal) == (last.txn, last.ordinal + 1)
                 }
                 _ => append.ordinal == 0,
             };
-            if !is_next {
+            if !is_in_order {
                 let detail = format!(
                     "and saw {element} out of place: the appends of a transaction must be adjacent and in order"
                 );
@@ -205,9 +205,9 @@ impl<'h> ListReadResolver<'_, 'h> {
         read_appends: &[(Write, u32)],
         own_append_count: u32,
     ) -> Result<Option<(Write, u32)>, PrecheckError> {
-        let is_own_append =
+        let is_latest_own_append =
             |(last, _): &(Write, u32)| (last.txn, last.ordinal + 1) == (reader, own_append_count);
-        if own_append_count > 0 && !read_appends.last().is_some_and(is_own_append) {
+        if own_append_count > 0 && !read_appends.last().is_some_and(is_latest_own_append) {
             let detail = "and did not see its own appends at the end";
             return Err(self.writes.anomaly("internal", reader, key, detail));
         }

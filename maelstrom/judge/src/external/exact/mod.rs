@@ -152,7 +152,7 @@ impl<'h> Search<'h> {
     }
 
     fn explain(&self, refutation: Refutation) -> Finding {
-        let index = |node: Node| self.txns.all[node].operation.index;
+        let history_index = |node: Node| self.txns.all[node].operation.index;
         let (mut nodes, mut reads) = (refutation.nodes, Vec::new());
         for violation in refutation
             .violation_indices
@@ -169,14 +169,14 @@ impl<'h> Search<'h> {
             nodes.extend(read.source);
             nodes.extend(&violation.intermediates);
             let source = match read.source {
-                Some(writer) => format!("as operation {} wrote it", index(writer)),
+                Some(writer) => format!("as operation {} wrote it", history_index(writer)),
                 None => "in its initial state".to_owned(),
             };
             let text = format!(
                 "operation {} read key {} {source}, and did not see operation {} write it",
-                index(reader),
+                history_index(reader),
                 self.txns.keys[read.key as usize].words(),
-                index(missed),
+                history_index(missed),
             );
             if reads.len() < MAX_LISTED_ITEMS && !reads.contains(&text) {
                 reads.push(text);

@@ -212,10 +212,10 @@ impl Observations {
             for read in self.reads.get(node) {
                 // A writer must precede its reader. At the read-uncommitted level, this rule
                 // applies only if the reader also writes the key.
-                let is_overwritten = || self.find_update(node, read.key).is_some();
+                let reader_writes_key = || self.find_update(node, read.key).is_some();
                 add_predecessor(
                     read.source
-                        .filter(|_| level.rule != Rule::Uncommitted || is_overwritten()),
+                        .filter(|_| level.rule != Rule::Uncommitted || reader_writes_key()),
                 );
             }
             for update in self.updates(node) {
@@ -273,11 +273,12 @@ impl Observations {
                 let is_visible =
                     |write: Write| rule == Rule::Uncommitted || !txns.all[write.txn].is_failed();
                 let is_repeated = is_visible(earlier_write) && is_visible(write);
-                let is_overwrite =
+                let repeats_own_register_write =
                     self.data_type == DataType::Register && earlier_write.txn == node;
                 self.has_unique_writes &= !is_repeated;
                 let merged_write = Write {
-                    is_repeated: earlier_write.is_repeated || (is_repeated && !is_overwrite),
+                    is_repeated: earlier_write.is_repeated
+                        || (is_repeated && !repeats_own_register_write),
                     ..if is_visible(write) {
                         write
                     } else {
@@ -299,17 +300,17 @@ impl Observations {
         let txns = writes.txns;
         let allows_dirty_reads = rule == Rule::Uncommitted;
         // For each key, the last transaction that wrote the key, and the value that it wrote.
-        let mut own_write: Vec<Option<(Node, &Value)>> = vec![None; txns.keys.len()];
+        let mut last_writes: Vec<Option<(Node, &Value)>> = vec![None; txns.keys.len()];
         let mut reads = Vec::new();
         for (node, txn) in txns.all.iter().enumerate() {
             for (mop_index, mop) in (0..).zip(&txn.micro_ops).filter(|_| txn.is_ok()) {
-                let own_write = &mut own_write[mop.key as usize];
+                let last_write = &mut last_writes[mop.key as usize];
                 if !mop.is_read {
-                    *own_write = Some((node, mop.value));
+                    *last_write = Some((node, mop.value));
                     continue;
                 }
                 let anomaly = |name, detail: &str| writes.anomaly(name, node, mop.key, detail);
-                if let Some((_, value)) = own_write.filter(|(writer, _)| *writer == node) {
+                if let Some((_, value)) = last_write.filter(|(writer, _)| *writer == node) {
                     if value == mop.value {
                         continue;
                     } else if !allows_dirty_reads {

@@ -290,7 +290,7 @@ impl Prefix {
         observations: &Observations,
         rule: Rule,
     ) -> Option<Violation> {
-        let start = self.positions[stale_read.missed];
+        let first_missed_position = self.positions[stale_read.missed];
         let mut links = vec![Link {
             node: stale_read.reader,
             chain: ChainState::Start,
@@ -316,7 +316,7 @@ impl Prefix {
             }
             let is_monotonic = matches!(rule, Rule::MonotonicAtomicView | Rule::MonotonicView);
             let window = DependencyWindow {
-                start,
+                start: first_missed_position,
                 mop_limit: if link_index == 0 && is_monotonic {
                     stale_read.read.mop_index
                 } else {
@@ -332,7 +332,7 @@ impl Prefix {
                 };
                 let mut add_link = |node: Node, pair| {
                     steps += 4;
-                    if self.positions[node] >= start && seen.insert((node, chain)) {
+                    if self.positions[node] >= first_missed_position && seen.insert((node, chain)) {
                         links.push(Link {
                             node,
                             chain,

@@ -40,8 +40,9 @@ pub(super) fn withhold_if_ambiguous(
             question.meaning.description
         )
     };
-    let ignore_option = |question: &Question| option("field", "ignore", field_name(question));
-    let unresolved_message = match open_questions[..] {
+    let option_to_ignore_field =
+        |question: &Question| option("field", "ignore", field_name(question));
+    let ambiguity_message = match open_questions[..] {
         [] => None,
         [only_question] => Some(alternative_verdict_for(
             only_question,
@@ -57,7 +58,7 @@ pub(super) fn withhold_if_ambiguous(
                 alternative_verdict.name(),
                 only_question.suggested_options,
                 verdict.name(),
-                ignore_option(only_question)
+                option_to_ignore_field(only_question)
             )
         }),
         _ => {
@@ -66,7 +67,7 @@ pub(super) fn withhold_if_ambiguous(
                     "\n{}, use {}. If not, use {}",
                     condition(question),
                     question.suggested_options,
-                    ignore_option(question)
+                    option_to_ignore_field(question)
                 )
             };
             let lines: String = open_questions.iter().map(line).collect();
@@ -75,8 +76,8 @@ pub(super) fn withhold_if_ambiguous(
             ))
         }
     };
-    if let Some(unresolved_message) = unresolved_message {
-        return Box::new(CheckResult::unknown(unresolved_message));
+    if let Some(ambiguity_message) = ambiguity_message {
+        return Box::new(CheckResult::unknown(ambiguity_message));
     }
     let remark = |question: &Question| {
         format!(

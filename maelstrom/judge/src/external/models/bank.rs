@@ -12,9 +12,9 @@ use crate::edn::{Float, Value};
 /// The fixed-point scale of amounts. Amounts are stored as integer billionths, so that fractions add up exactly.
 const SCALE: i128 = 1_000_000_000;
 
-/// Common names for the field that holds an account's ID, separated by spaces.
+/// A space-separated list of common field names for an account's ID.
 const ID_FIELDS: &str = "id account name key";
-/// Common names for the field that holds an account's balance, separated by spaces.
+/// A space-separated list of common field names for an account's balance.
 const BALANCE_FIELDS: &str = "balance amount value total";
 
 /// The balances that one read returned.
@@ -51,36 +51,39 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         };
         reads.push(balances);
     }
-    let Some(first) = reads.first() else {
+    let Some(first_read) = reads.first() else {
         return Box::new(CheckResult::unknown(
             "no read shows any balances, so nothing was tested",
         ));
     };
-    let total = settings.total.map_or(first.total, |total| total * SCALE);
+    let expected_total = settings
+        .total
+        .map_or(first_read.total, |total| total * SCALE);
     for read in &reads {
-        let (anomaly, summary) =
-            if (read.total - total).abs() > read.max_rounding_error + first.max_rounding_error {
-                let [actual, expected] = [read.total, total].map(format_amount);
-                let summary = format!("the balances add up to {actual} instead of {expected}");
-                ("wrong-total", summary)
-            } else if let Some(account) = read
-                .overdrawn_account
-                .as_ref()
-                .filter(|_| !settings.overdrafts)
-            {
-                let summary =
-                    format!("account {account} is overdrawn; to allow that, use --overdrafts");
-                ("negative-balance", summary)
-            } else if read.accounts != first.accounts {
-                let summary = "two reads show different accounts".to_owned();
-                ("other-accounts", summary)
-            } else {
-                continue;
-            };
+        let (anomaly, summary) = if (read.total - expected_total).abs()
+            > read.max_rounding_error + first_read.max_rounding_error
+        {
+            let [actual, expected] = [read.total, expected_total].map(format_amount);
+            let summary = format!("the balances add up to {actual} instead of {expected}");
+            ("wrong-total", summary)
+        } else if let Some(account) = read
+            .overdrawn_account
+            .as_ref()
+            .filter(|_| !settings.overdrafts)
+        {
+            let summary =
+                format!("account {account} is overdrawn; to allow that, use --overdrafts");
+            ("negative-balance", summary)
+        } else if read.accounts != first_read.accounts {
+            let summary = "two reads show different accounts".to_owned();
+            ("other-accounts", summary)
+        } else {
+            continue;
+        };
         // The proof cites each read by the history index of its completion, `returned`.
         let mut proof = vec![(read.attempt, read.attempt.returned)];
         if settings.total.is_none() && anomaly != "negative-balance" {
-            proof.push((first.attempt, first.attempt.returned));
+            proof.push((first_read.attempt, first_read.attempt.returned));
         }
         return Box::new(CheckResult::with_proof(anomaly, &summary, &proof));
     }

@@ -93,36 +93,36 @@ impl OperationSplitter<'_> {
 
     /// Returns the response without the key. Many clients repeat the key in the response.
     pub fn answer(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
-        let (cells, answer) = (&self.transcript.cells, pair.completion.value);
-        match cells.as_seq(answer) {
+        let (cells, response) = (&self.transcript.cells, pair.completion.value);
+        match cells.as_seq(response) {
             _ if pair.completion.found_nothing && pair.role == Role::Query => Cell::NIL,
             Some([first, ..])
                 if self.conventions.keys == Keys::Value && cells.are_equal(*first, key) =>
             {
-                self.without_key_prefix(answer)
+                self.without_key_prefix(response)
             }
-            _ => answer,
+            _ => response,
         }
     }
 
     /// Returns whether the response to an update merely echoes the argument.
-    pub fn is_echo(&self, pair: &OperationPair<'_>, answer: Cell) -> bool {
+    pub fn is_echo(&self, pair: &OperationPair<'_>, response: Cell) -> bool {
         let argument = match pair.role {
             Role::Lock if pair.is_value_a_response(self.transcript) => return false,
             Role::Lock => pair.invocation.value,
             _ => self.argument(pair),
         };
-        !argument.is_nil_or_absent() && self.transcript.cells.are_equal(answer, argument)
+        !argument.is_nil_or_absent() && self.transcript.cells.are_equal(response, argument)
     }
 
     /// Converts an operation to a `Call`. `key` identifies the object on which the operation acts.
-    pub fn call(&self, pair: &OperationPair<'_>, key: Cell, responses: &ResponseMeanings) -> Call {
-        let (argument, answer) = (self.argument(pair), self.answer(pair, key));
-        let outcome = || {
-            if self.is_echo(pair, answer) {
+    pub fn call(&self, pair: &OperationPair<'_>, key: Cell, meanings: &ResponseMeanings) -> Call {
+        let (argument, response) = (self.argument(pair), self.answer(pair, key));
+        let response_outcome = || {
+            if self.is_echo(pair, response) {
                 Some(Kind::Ok)
             } else {
-                responses.answers[pair.function].outcome(answer)
+                meanings.answers[pair.function].outcome(response)
             }
         };
         let (outcome, result) = match (pair.completion.kind, pair.role) {
@@ -130,26 +130,27 @@ impl OperationSplitter<'_> {
             (Some(Kind::Fail), Role::Query) if pair.completion.found_nothing => {
                 (Kind::Ok, Cell::NIL)
             }
-            (Some(Kind::Ok), Role::Query) => match responses.query_result(answer) {
+            (Some(Kind::Ok), Role::Query) => match meanings.query_result(response) {
                 Some(result) => (Kind::Ok, result),
                 None => (Kind::Info, argument),
             },
-            (Some(Kind::Ok), Role::Increment) => match self.total_after_increment(answer, argument)
-            {
-                Some(sum) => (Kind::Ok, sum),
-                None => (outcome().unwrap_or(Kind::Ok), Cell::NIL),
-            },
-            (Some(Kind::Ok), Role::Cas) => {
-                let found_empty_register =
-                    answer.is_nil_or_absent() && responses.cas_may_return_nil;
-                let outcome = outcome().filter(|_| !found_empty_register);
-                match outcome.or_else(|| self.cas_outcome(answer, argument, responses.cas_returns))
-                {
-                    Some(outcome) => (outcome, argument),
-                    None => return cas_as_read(pair, answer),
+            (Some(Kind::Ok), Role::Increment) => {
+                match self.total_after_increment(response, argument) {
+                    Some(total) => (Kind::Ok, total),
+                    None => (response_outcome().unwrap_or(Kind::Ok), Cell::NIL),
                 }
             }
-            (Some(Kind::Ok), _) => (outcome().unwrap_or(Kind::Ok), argument),
+            (Some(Kind::Ok), Role::Cas) => {
+                let found_empty_register =
+                    response.is_nil_or_absent() && meanings.cas_may_return_nil;
+                let outcome = response_outcome().filter(|_| !found_empty_register);
+                match outcome.or_else(|| self.cas_outcome(response, argument, meanings.cas_returns))
+                {
+                    Some(outcome) => (outcome, argument),
+                    None => return cas_as_read(pair, response),
+                }
+            }
+            (Some(Kind::Ok), _) => (response_outcome().unwrap_or(Kind::Ok), argument),
             (Some(kind), _) => (kind, argument),
         };
         Call {
@@ -167,31 +168,32 @@ impl OperationSplitter<'_> {
     /// data.
     fn cas_outcome(
         &self,
-        answer: Cell,
+        response: Cell,
         argument: Cell,
         cas_returns: Option<CasReturns>,
     ) -> Option<Kind> {
-        let [answer, argument] = [answer, argument].map(|cell| self.transcript.cells.value(cell));
+        let [response, argument] =
+            [response, argument].map(|cell| self.transcript.cells.value(cell));
         let argument = cas_arguments(argument);
         match (cas_returns, argument.as_seq()) {
-            _ if cas_arguments(answer.clone()) == argument => Some(Kind::Ok),
+            _ if cas_arguments(response.clone()) == argument => Some(Kind::Ok),
             (None, _) => Some(Kind::Info),
             // The response is the old value.
-            (Some(CasReturns::Found), Some([from, _])) => (answer == *from).then_some(Kind::Ok),
+            (Some(CasReturns::Found), Some([from, _])) => (response == *from).then_some(Kind::Ok),
             // The response is the value after the operation. Even if it equals `to`, the operation
             // may have failed, because the register may already have held `to`.
-            (Some(CasReturns::Left), Some([_, to])) => (answer == *to).then_some(Kind::Info),
+            (Some(CasReturns::Left), Some([_, to])) => (response == *to).then_some(Kind::Info),
             _ => Some(Kind::Ok),
         }
     }
 
     /// Returns the counter's total after an increment, or `None` if the history's increments do not
     /// return a total.
-    fn total_after_increment(&self, answer: Cell, argument: Cell) -> Option<Cell> {
-        let sum = self.transcript.cells.as_integer(answer)?;
+    fn total_after_increment(&self, response: Cell, argument: Cell) -> Option<Cell> {
+        let total = self.transcript.cells.as_integer(response)?;
         Cell::int(match self.conventions.returned_total? {
-            ReturnedTotal::After => sum,
-            ReturnedTotal::Before => sum.saturating_add(argument.as_int().unwrap_or(1)),
+            ReturnedTotal::After => total,
+            ReturnedTotal::Before => total.saturating_add(argument.as_int().unwrap_or(1)),
         })
     }
 

@@ -59,7 +59,7 @@ impl Collection {
             }
             Box::new(result)
         });
-        result.unwrap_or_else(|unknown| Box::new(unknown))
+        result.unwrap_or_else(|unknown_result| Box::new(unknown_result))
     }
 
     /// Searches the steps for the patterns that indicate a violation. A step is a single addition

@@ -20,12 +20,11 @@ pub(super) fn unsupported_option_error(
     model: &NamedModel,
     options: &Options<'_>,
 ) -> Option<String> {
-    let model_is = |names: &[&str]| names.contains(&model.name);
-    let supports_initial = model_is(&["register", "cas-register", "counter", "string-kv"])
+    let model_is_one_of = |names: &[&str]| names.contains(&model.name);
+    let supports_initial = model_is_one_of(&["register", "cas-register", "counter", "string-kv"])
         || matches!(model.checker, Checker::Transactions(..));
     let supports_keys = matches!(model.checker, Checker::Objects(..));
-    let supports_consistency = !model_is(&["bank", "log"]);
-    let is_increments_return_given = options.increments_return_sums.is_some();
+    let supports_consistency = !model_is_one_of(&["bank", "log"]);
     // Each row holds an option's name, whether the option was given, and whether the data model
     // supports it.
     let (option, ..) = [
@@ -38,27 +37,39 @@ pub(super) fn unsupported_option_error(
         ("--keys", options.keys.is_some(), supports_keys),
         // `--strict-nil` makes a read of `nil` mean that the object is empty. Registers implement
         // this option, and all other models except `counter` always behave that way.
-        ("--strict-nil", options.strict_nil, !model_is(&["counter"])),
+        (
+            "--strict-nil",
+            options.strict_nil,
+            !model_is_one_of(&["counter"]),
+        ),
         (
             "--increments-return",
-            is_increments_return_given,
-            model_is(&["counter"]),
+            options.increments_return_sums.is_some(),
+            model_is_one_of(&["counter"]),
         ),
         (
             "--cas-returns",
             options.cas_returns.is_some(),
-            model_is(&["register", "cas-register"]),
+            model_is_one_of(&["register", "cas-register"]),
         ),
         (
             "--numbers-as-text",
             options.numbers_as_text,
-            supports_keys && !model_is(&["bank", "mutex"]),
+            supports_keys && !model_is_one_of(&["bank", "mutex"]),
         ),
-        ("--total", options.total.is_some(), model_is(&["bank"])),
-        ("--overdrafts", options.overdrafts, model_is(&["bank"])),
+        (
+            "--total",
+            options.total.is_some(),
+            model_is_one_of(&["bank"]),
+        ),
+        (
+            "--overdrafts",
+            options.overdrafts,
+            model_is_one_of(&["bank"]),
+        ),
     ]
     .into_iter()
-    .find(|(_, is_given, applies)| *is_given && !applies)?;
+    .find(|(_, is_given, is_supported)| *is_given && !is_supported)?;
     Some(format!(
         "{option} does not apply to the model {}, so the history was not checked",
         model.name

@@ -119,7 +119,7 @@ impl Conventions {
         let (cells, functions) = (&transcript.cells, paired_operations.functions);
         let mut stats = vec![FunctionStats::default(); functions.len()];
         let mut is_jepsen_style = !functions.iter().any(Function::is_removal);
-        let is_number = |cell: &Cell| cell.is_nil_or_absent() || cell.as_int().is_some();
+        let is_number_or_nil = |cell: &Cell| cell.is_nil_or_absent() || cell.as_int().is_some();
         for pair in paired_operations.pairs(transcript) {
             let stats = &mut stats[pair.function];
             let is_value_a_response = pair.is_value_a_response(transcript);
@@ -136,8 +136,8 @@ impl Conventions {
             let answer = pair.completion.value;
             stats.answers[Shape::classify(answer, cells) as usize] += 1;
             is_jepsen_style &= match (pair.role, cells.as_seq(answer)) {
-                (Role::Query, Some(parts)) => parts.last().is_none_or(is_number),
-                (Role::Query, None) => is_number(&answer),
+                (Role::Query, Some(parts)) => parts.last().is_none_or(is_number_or_nil),
+                (Role::Query, None) => is_number_or_nil(&answer),
                 _ => cells.are_equal(answer, argument),
             };
         }
@@ -150,7 +150,7 @@ impl Conventions {
             _ if has_field(Field::Key) => (keys.unwrap_or(Keys::Field), Field::Key),
             Some(keys) => (keys, Field::Label),
             None => match infer_keys_in_values(functions, &stats, notes) {
-                Keys::None if are_labels_keys(transcript, paired_operations, notes) => {
+                Keys::None if should_use_labels_as_keys(transcript, paired_operations, notes) => {
                     (Keys::Field, Field::Label)
                 }
                 keys => (keys, Field::Label),
@@ -233,18 +233,19 @@ impl Conventions {
 
 /// Returns whether to use the labels as keys, and adds a note if so. Labels are used if every
 /// operation has a label, and the labels are not all equal.
-fn are_labels_keys(
+fn should_use_labels_as_keys(
     transcript: &Transcript,
     paired_operations: &PairedOperations,
     notes: &mut Vec<String>,
 ) -> bool {
     let pairs = || paired_operations.pairs(transcript);
     let labels = || pairs().map(|pair| pair.field_value(Field::Label, transcript));
+    let are_all_labels_equal = || labels().is_sorted_by(|a, b| a == b);
     let name = pairs()
         .next()
         .and_then(|first| transcript.field_name_for(first.invocation, Field::Label));
-    let Some(name) = name
-        .filter(|_| !labels().any(Cell::is_nil_or_absent) && !labels().is_sorted_by(|a, b| a == b))
+    let Some(name) =
+        name.filter(|_| !labels().any(Cell::is_nil_or_absent) && !are_all_labels_equal())
     else {
         return false;
     };
@@ -370,7 +371,7 @@ fn infer_returned_total(
     let mut answer_count = 0;
     // A new total is normally at least the counter's initial value plus the amount added. A lower
     // response therefore suggests that increments return the old total.
-    let (mut has_non_echo_answer, mut has_answer_below_delta) = (false, false);
+    let (mut has_non_echo_answer, mut has_answer_too_low_for_new_total) = (false, false);
     // Subtractions invalidate that evidence, because they can make even a new total that low.
     let has_subtractions = pairs.clone().any(|pair| {
         let function = &functions[pair.function];
@@ -384,11 +385,11 @@ fn infer_returned_total(
     let initial = options.initial.as_int().unwrap_or(0);
     for pair in pairs.filter(|pair| pair.completion.kind == Some(Kind::Ok)) {
         let (answer, function) = (pair.completion.value, &functions[pair.function]);
-        let Some(sum) = as_number(answer) else {
+        let Some(number) = as_number(answer) else {
             continue;
         };
         if function.role == Role::Query {
-            largest_read = largest_read.max(sum);
+            largest_read = largest_read.max(number);
         }
         if function.role != Role::Increment || pair.completion.has_single_value {
             continue;
@@ -398,15 +399,16 @@ fn infer_returned_total(
         let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
         let recorded_name = transcript.cells.interned_text(pair.invocation.function);
         answer_count += 1;
-        has_non_echo_answer |= argument != Some(sum)
+        has_non_echo_answer |= argument != Some(number)
             || !transcript
                 .field_value(pair.completion, Field::Answer)
                 .is_absent();
-        has_answer_below_delta |= delta > 0 && sum < initial.saturating_add(delta);
+        has_answer_too_low_for_new_total |= delta > 0 && number < initial.saturating_add(delta);
         has_incr_like_name |= !recorded_name.eq_ignore_ascii_case(function.name);
-        (smallest_answer, largest_answer) = (smallest_answer.min(sum), largest_answer.max(sum));
+        (smallest_answer, largest_answer) =
+            (smallest_answer.min(number), largest_answer.max(number));
     }
-    let returned_total = if has_answer_below_delta && !has_subtractions {
+    let returned_total = if has_answer_too_low_for_new_total && !has_subtractions {
         ReturnedTotal::Before
     } else {
         ReturnedTotal::After

@@ -17,7 +17,7 @@ use crate::history::History;
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let model = match Counter::new(&settings.initial) {
         Ok(model) => model,
-        Err(unknown) => return Box::new(unknown),
+        Err(unknown_verdict) => return Box::new(unknown_verdict),
     };
     if !settings.is_eventual {
         return object::check(&model, object);
@@ -32,7 +32,10 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     if object.attempts().iter().any(is_malformed) {
         return object::check(&model, object);
     }
-    let analysis = counter::check(&with_final_reads(&object.history(), model.initial));
+    let analysis = counter::check(&to_counter_checker_history(
+        &object.history(),
+        model.initial,
+    ));
     if analysis.final_reads.is_empty() {
         return Box::new(CheckResult::unknown(
             "no read began after the last addition, so nothing was tested",
@@ -51,13 +54,13 @@ pub(super) fn check_without_real_time(
 ) -> CheckResult {
     match Counter::new(&settings.initial) {
         Ok(model) => reorder::check(&model, objects, order),
-        Err(unknown) => unknown,
+        Err(unknown_verdict) => unknown_verdict,
     }
 }
 
 /// Rewrites a history into the form that `counter::check` expects. The counter starts at 0, every
 /// subtraction becomes a negative addition, and the final reads are marked with `final?`.
-fn with_final_reads(history: &History, initial: i128) -> History {
+fn to_counter_checker_history(history: &History, initial: i128) -> History {
     let updates = history.clients().filter(|op| op.f != "read");
     let last_update_index = updates.map(|op| op.index).max();
     let mut rewritten_history = History::default();
@@ -131,7 +134,7 @@ impl Model for Counter {
 
     fn step(&self, sum: &i128, op: &CounterOp) -> Vec<i128> {
         let next = sum + op.delta;
-        let is_consistent = op.sum.is_none_or(|sum| sum == next);
+        let is_consistent = op.sum.is_none_or(|returned_sum| returned_sum == next);
         is_consistent.then_some(next).into_iter().collect()
     }
 

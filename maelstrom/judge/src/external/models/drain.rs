@@ -65,22 +65,22 @@ fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
             CollectionOp::Remove(Some(value)) => elements.get(value).copied(),
             _ => None,
         });
-        let Some(mut newest_element) = drained_elements.next() else {
+        let Some(mut last_enqueued) = drained_elements.next() else {
             continue;
         };
         for element in drained_elements {
-            if element.addition.returned < newest_element.addition.invoked {
-                let (first, second) = (element.value, newest_element.value);
+            if element.addition.returned < last_enqueued.addition.invoked {
+                let (first, second) = (element.value, last_enqueued.value);
                 let summary = format!("{first} was enqueued before {second}, but drained after it");
                 return Some(violation_with_proof(
                     "reordered",
                     summary,
                     None,
-                    [element, newest_element],
+                    [element, last_enqueued],
                 ));
             }
-            if element.addition.invoked > newest_element.addition.invoked {
-                newest_element = element;
+            if element.addition.invoked > last_enqueued.addition.invoked {
+                last_enqueued = element;
             }
         }
     }

@@ -107,7 +107,7 @@ impl<'a> Elements<'a> {
         }
         // If a later removal finds the collection empty, its completion is another deadline for the
         // element.
-        let first_empty_result_time = |element: &Element<'_>| {
+        let next_found_empty_at = |element: &Element<'_>| {
             let is_later = |removal: &&&Attempt| removal.invoked > element.present_from();
             let completion_times = self
                 .empty_removals
@@ -116,20 +116,20 @@ impl<'a> Elements<'a> {
                 .map(|removal| removal.returned);
             completion_times.min().unwrap_or(usize::MAX)
         };
-        let mut missing_elements: Vec<(usize, usize)> = Vec::new();
+        let mut deadlines_and_positions: Vec<(usize, usize)> = Vec::new();
         for (position, element) in self.all.iter().enumerate() {
             if element.removal.is_none() {
-                missing_elements.push((
-                    deadline(element).min(first_empty_result_time(element)),
+                deadlines_and_positions.push((
+                    deadline(element).min(next_found_empty_at(element)),
                     position,
                 ));
             }
         }
-        missing_elements.sort_unstable();
+        deadlines_and_positions.sort_unstable();
         self.indeterminate_removals
             .sort_by_key(|removal| removal.invoked);
         let mut are_deadlines_met = true;
-        for (i, (deadline, position)) in missing_elements.into_iter().enumerate() {
+        for (i, (deadline, position)) in deadlines_and_positions.into_iter().enumerate() {
             self.all[position].removal = self.indeterminate_removals.get(i).copied();
             are_deadlines_met &=
                 self.all[position].present_until() < deadline || deadline == usize::MAX;
@@ -141,14 +141,20 @@ impl<'a> Elements<'a> {
     /// an element during the whole removal. `name` is the word for the collection in the
     /// explanation, such as `queue`.
     pub(super) fn find_false_empty_result(&self, name: &str) -> Option<CheckResult> {
-        let is_present = |element: &&Element<'_>| element.present_from() < element.present_until();
-        let nonempty_periods =
-            split_where_empty(self.all.iter().filter(is_present).copied().collect());
+        let was_certainly_present =
+            |element: &&Element<'_>| element.present_from() < element.present_until();
+        let nonempty_periods = split_where_empty(
+            self.all
+                .iter()
+                .filter(was_certainly_present)
+                .copied()
+                .collect(),
+        );
         for &empty_removal in &self.empty_removals {
             let (start, end) = (empty_removal.invoked, empty_removal.returned);
-            let next_period =
+            let started_period_count =
                 nonempty_periods.partition_point(|(_, group)| group[0].present_from() < start);
-            let Some((period_end, group)) = next_period
+            let Some((period_end, group)) = started_period_count
                 .checked_sub(1)
                 .map(|position| &nonempty_periods[position])
             else {

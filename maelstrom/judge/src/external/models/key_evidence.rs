@@ -37,12 +37,12 @@ fn non_list_cell(cell: Cell, cells: &Cells) -> Option<Cell> {
 }
 
 /// Returns whether `object` (such as a register or a queue) would have a cross-key read if a field
-/// were part of the key. `name` is the interned name of that field, and `initial` is the object's
-/// initial value. Returns `None` if the answer cannot be determined.
+/// were part of the key. `field_name` is the interned name of that field, and `initial` is the
+/// object's initial value. Returns `None` if the answer cannot be determined.
 pub(super) fn has_cross_key_read_in_object(
     object: &Object<'_>,
     model: &str,
-    name: u32,
+    field_name: u32,
     initial: &Value,
 ) -> Option<bool> {
     if !MODELS_THAT_RETURN_WRITTEN_VALUES.contains(&model) {
@@ -52,7 +52,10 @@ pub(super) fn has_cross_key_read_in_object(
     let cells = &transcript.cells;
     let field_value = |call: &Call| {
         let invocation = &transcript.entries[call.positions[0] as usize];
-        non_list_cell(transcript.field_value_by_name(invocation, name), cells)
+        non_list_cell(
+            transcript.field_value_by_name(invocation, field_name),
+            cells,
+        )
     };
     let mut written_values = HashSet::default();
     for call in object.calls {
@@ -85,8 +88,8 @@ pub(super) fn has_cross_key_read_in_object(
 }
 
 /// Returns whether any transaction would have a cross-key read if a field were part of the key.
-/// `name` is the interned name of that field. Returns `None` if some micro-operation does not have
-/// the form `[function key value]`.
+/// `field_name` is the interned name of that field. Returns `None` if some micro-operation does not
+/// have the form `[function key value]`.
 ///
 /// `operations` yields the invocation and the completion of each transaction. `write_name` is the
 /// name of the write micro-operation: `w` or `append`.
@@ -94,20 +97,23 @@ pub(super) fn has_cross_key_read_in_transactions<'t>(
     transcript: &Transcript,
     operations: impl Iterator<Item = (&'t Entry, &'t Entry)>,
     write_name: &str,
-    name: u32,
+    field_name: u32,
     initial: &Value,
 ) -> Option<bool> {
     let cells = &transcript.cells;
     let (mut written_values, mut read_values) = (HashSet::default(), Vec::new());
     for (invocation, completion) in operations {
-        let field_value = non_list_cell(transcript.field_value_by_name(invocation, name), cells)?;
+        let field_value = non_list_cell(
+            transcript.field_value_by_name(invocation, field_name),
+            cells,
+        )?;
         let is_ok = completion.kind == Some(Kind::Ok);
-        for step in cells.as_seq(if is_ok {
+        for micro_op in cells.as_seq(if is_ok {
             completion.value
         } else {
             invocation.value
         })? {
-            let &[function, key, value] = cells.as_seq(*step)? else {
+            let &[function, key, value] = cells.as_seq(*micro_op)? else {
                 return None;
             };
             let key = non_list_cell(key, cells)?;
@@ -118,8 +124,8 @@ pub(super) fn has_cross_key_read_in_transactions<'t>(
             {
                 written_values.insert([field_value, key, non_list_cell(value, cells)?]);
             } else if is_ok {
-                let last = cells.as_seq(value).map_or(Some(&value), <[Cell]>::last);
-                read_values.extend(last.map(|value| [field_value, key, *value]));
+                let last_element = cells.as_seq(value).map_or(Some(&value), <[Cell]>::last);
+                read_values.extend(last_element.map(|value| [field_value, key, *value]));
             }
         }
     }

@@ -40,11 +40,14 @@ pub(super) fn check_each_object(
             "operation {operation} has no key although other operations do, so it was not checked"
         )
     });
-    let keys = analyses.into_iter().map(|(index, analysis)| {
+    let analyses_by_key = analyses.into_iter().map(|(index, analysis)| {
         let key = objects.get(index).key();
         (key.unwrap_or_default(), analysis)
     });
-    Box::new(KeyedAnalysis::new(keys.collect(), unchecked_reason))
+    Box::new(KeyedAnalysis::new(
+        analyses_by_key.collect(),
+        unchecked_reason,
+    ))
 }
 
 /// Runs `checker` on every object, using one or more threads. Returns pairs of an object's index and its analysis.
@@ -92,16 +95,19 @@ fn run_checker_threads(
 #[derive(Debug)]
 struct KeyedAnalysis {
     /// The key and analysis of each object, sorted by key.
-    keys: Vec<(Value, KeyAnalysis)>,
+    analyses_by_key: Vec<(Value, KeyAnalysis)>,
     /// If some operations were not checked, a message that tells the user why.
     unchecked_reason: Option<String>,
 }
 
 impl KeyedAnalysis {
-    fn new(mut keys: Vec<(Value, KeyAnalysis)>, unchecked_reason: Option<String>) -> KeyedAnalysis {
-        keys.sort_by(|(a, _), (b, _)| a.cmp(b));
+    fn new(
+        mut analyses_by_key: Vec<(Value, KeyAnalysis)>,
+        unchecked_reason: Option<String>,
+    ) -> KeyedAnalysis {
+        analyses_by_key.sort_by(|(a, _), (b, _)| a.cmp(b));
         KeyedAnalysis {
-            keys,
+            analyses_by_key,
             unchecked_reason,
         }
     }
@@ -123,37 +129,41 @@ fn object_results(key: &Value, analysis: &KeyAnalysis) -> Value {
     let results = analysis.to_edn();
     let nested_results = results
         .get("results")
-        .and_then(|keys| keys.as_map()?.get(key).cloned());
+        .and_then(|by_key| by_key.as_map()?.get(key).cloned());
     nested_results.unwrap_or(results)
 }
 
 impl Analysis for KeyedAnalysis {
     fn verdict(&self) -> Verdict {
-        let keys = self.keys.iter().map(|(_, analysis)| analysis.verdict());
-        keys.chain(self.unchecked_reason.iter().map(|_| Verdict::Unknown))
+        let verdicts = self
+            .analyses_by_key
+            .iter()
+            .map(|(_, analysis)| analysis.verdict());
+        verdicts
+            .chain(self.unchecked_reason.iter().map(|_| Verdict::Unknown))
             .max()
             .unwrap_or_default()
     }
 
     fn proves_anomaly(&self) -> bool {
-        self.keys
+        self.analyses_by_key
             .iter()
             .any(|(_, analysis)| analysis.proves_anomaly())
     }
 
     fn to_edn(&self) -> Value {
         let invalid_keys = self
-            .keys
+            .analyses_by_key
             .iter()
             .filter(|(_, analysis)| analysis.verdict() == Verdict::Invalid);
         let failures = Value::vector(invalid_keys.map(|(key, _)| key.clone()));
-        let keys = self
-            .keys
+        let results_by_key = self
+            .analyses_by_key
             .iter()
             .map(|(key, analysis)| (key.clone(), object_results(key, analysis)));
         Value::map([
             ("valid?", self.verdict().to_edn()),
-            ("results", Value::Map(keys.collect())),
+            ("results", Value::Map(results_by_key.collect())),
             ("failures", failures),
         ])
     }
@@ -166,7 +176,10 @@ impl Analysis for KeyedAnalysis {
                 .for_each(|finding| finding.text = prefix_with_key(key, &finding.text));
             findings
         };
-        self.keys.iter().flat_map(findings_for_key).collect()
+        self.analyses_by_key
+            .iter()
+            .flat_map(findings_for_key)
+            .collect()
     }
 
     fn explanation(&self) -> Option<String> {
@@ -174,7 +187,7 @@ impl Analysis for KeyedAnalysis {
             Some(prefix_with_key(key, &analysis.explanation()?))
         };
         let texts: Vec<String> = self
-            .keys
+            .analyses_by_key
             .iter()
             .filter_map(explain)
             .chain(self.unchecked_reason.clone())
@@ -184,7 +197,7 @@ impl Analysis for KeyedAnalysis {
 
     fn remarks(&self) -> Vec<String> {
         let mut remarks: Vec<String> = self
-            .keys
+            .analyses_by_key
             .iter()
             .flat_map(|(_, analysis)| analysis.remarks())
             .collect();

@@ -48,7 +48,7 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
         &self,
         attempts: &'a [Attempt],
     ) -> Result<Vec<(Self::Op, &'a Attempt)>, CheckResult> {
-        let step = |attempt: &'a Attempt| {
+        let to_step = |attempt: &'a Attempt| {
             let Attempt {
                 f,
                 argument,
@@ -63,7 +63,7 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
                 ))),
             }
         };
-        attempts.iter().map(step).collect()
+        attempts.iter().map(to_step).collect()
     }
 }
 
@@ -83,7 +83,7 @@ pub(super) fn check_attempts<M: Sequential>(
 ) -> CheckResult {
     match model.steps(attempts) {
         Ok(steps) => check_steps(model, &steps, name),
-        Err(unknown) => unknown,
+        Err(unknown_result) => unknown_result,
     }
 }
 
@@ -105,19 +105,21 @@ pub(super) fn check_steps<M: Sequential>(
             order: order.iter().map(|call| calls[*call].invoked).collect(),
             ..CheckResult::default()
         },
-        Answer::Stopped { placed } => CheckResult::unknown(format!(
-            "{name} is undecided: the search for an order of its {} operations stopped after {budget} states, with {placed} in order",
+        Answer::Stopped {
+            placed: linearized_count,
+        } => CheckResult::unknown(format!(
+            "{name} is undecided: the search for an order of its {} operations stopped after {budget} states, with {linearized_count} in order",
             calls.len()
         )),
         Answer::Contradiction {
             calls: conflicting_calls,
-            stuck,
+            stuck: unlinearizable_call,
             states,
         } => {
             let describe_call = |call: usize| steps[call].1.describe();
             let mut text = format!(
                 "{name} is not linearizable: {} fits no order of the operations.",
-                describe_call(stuck)
+                describe_call(unlinearizable_call)
             );
             let states: Vec<String> = states.iter().map(|state| model.describe(state)).collect();
             let states = states.join(", or ");

@@ -84,13 +84,13 @@ impl OperationPair<'_> {
     /// Returns whether the operation's only value is its response. Some files record just one value
     /// per operation, which can be either the argument or the response.
     pub fn is_value_a_response(&self, transcript: &Transcript) -> bool {
-        let is_flag = || {
+        let is_recognized_response = || {
             let value = transcript.cells.value(self.invocation.value);
             value.as_name().is_none_or(|name| name.len() > 1)
                 && transcript.answer_kind(&value).is_some()
         };
         self.invocation.has_single_value
-            && (self.role == Role::Query || self.role == Role::Lock && is_flag())
+            && (self.role == Role::Query || self.role == Role::Lock && is_recognized_response())
     }
 }
 
@@ -103,7 +103,7 @@ impl PairedOperations {
         let (counterparts, is_well_formed) = transcript.pairs();
         // Maps the ID of each interned operation name to the index of the model's function.
         let mut function_cache: Vec<Option<u8>> = Vec::new();
-        let mut function = |entry: &Entry| {
+        let mut function_index_of = |entry: &Entry| {
             let name = entry.function as usize;
             if let Some(Some(function)) = function_cache.get(name) {
                 return Ok(*function);
@@ -112,19 +112,19 @@ impl PairedOperations {
             find_function_index(entry, transcript, model)
                 .inspect(|function| function_cache[name] = Some(*function))
         };
-        let (mut operations, mut are_functions_equal) =
+        let (mut operations, mut all_functions_match) =
             (Vec::with_capacity(counterparts.len() / 2), true);
         for ((invocation, position), completion) in
             transcript.entries.iter().zip(0..).zip(counterparts)
         {
             if invocation.kind == Some(Kind::Invoke) && invocation.client().is_some() {
-                let function_index = function(invocation)?;
-                are_functions_equal &=
-                    function_index == function(&transcript.entries[completion as usize])?;
+                let function_index = function_index_of(invocation)?;
+                all_functions_match &=
+                    function_index == function_index_of(&transcript.entries[completion as usize])?;
                 operations.push(([position, completion], function_index));
             }
         }
-        if !is_well_formed || !are_functions_equal {
+        if !is_well_formed || !all_functions_match {
             let well_formed = transcript.to_history().well_formed();
             return Err(Box::new(
                 well_formed.expect_err("some completion does not fit its invocation"),
@@ -225,12 +225,14 @@ impl<'t> Objects<'t> {
                 first_keyless_operation.get_or_insert(pair.invocation.index as usize);
                 continue;
             };
-            let next = calls.len();
+            let next_index = calls.len();
             if let Some(outer_key) = conventions.outer_key(&pair, &transcript) {
                 let composite_key =
                     Value::vector([outer_key, key].map(|cell| transcript.cells.value(cell)));
-                let index = *index_by_value.entry(composite_key.clone()).or_insert(next);
-                if index == next {
+                let index = *index_by_value
+                    .entry(composite_key.clone())
+                    .or_insert(next_index);
+                if index == next_index {
                     calls.push((key, Vec::new()));
                     objects_with_composite_keys.push((index, composite_key));
                 }
@@ -242,10 +244,10 @@ impl<'t> Objects<'t> {
                 // cells.
                 Some(_) => index_by_value
                     .entry(transcript.cells.value(key))
-                    .or_insert(next),
-                None => index_by_cell.entry(key).or_insert(next),
+                    .or_insert(next_index),
+                None => index_by_cell.entry(key).or_insert(next_index),
             };
-            if *index == next {
+            if *index == next_index {
                 calls.push((key, Vec::new()));
             }
             calls[*index].1.push(splitter.call(&pair, key, &responses));

@@ -32,19 +32,15 @@ const MAX_SHORT_HISTORY_OPERATIONS: usize = 8;
 pub(super) struct CandidateMeaning {
     pub field: Field,
     /// The name of this meaning in the command-line option `--field`.
-    option: &'static str,
+    name: &'static str,
     /// The phrase that follows "if the field x" in a message, such as "is a key".
     pub description: &'static str,
 }
 
-const fn meaning(
-    field: Field,
-    option: &'static str,
-    description: &'static str,
-) -> CandidateMeaning {
+const fn meaning(field: Field, name: &'static str, description: &'static str) -> CandidateMeaning {
     CandidateMeaning {
         field,
-        option,
+        name,
         description,
     }
 }
@@ -144,7 +140,7 @@ impl<'t> UnknownField<'t> {
         let is_in_every_invocation = self
             .operations()
             .all(|(invocation, _)| self.is_set_in(invocation));
-        let key_candidate = || {
+        let possible_key_meaning = || {
             let may_be_key = is_in_every_invocation && options.keys != Some(Keys::None);
             Some((AS_KEY, may_be_key.then(|| self.impact_as_key())??))
         };
@@ -159,7 +155,7 @@ impl<'t> UnknownField<'t> {
         };
         let name = self.transcript.cells.interned_text(self.name);
         if self.transcript.dialect.field(name) == Some(Field::Label) {
-            key_candidate()
+            possible_key_meaning()
         } else if self
             .ok_operations()
             .all(|(_, completion)| is_flag(completion))
@@ -174,16 +170,16 @@ impl<'t> UnknownField<'t> {
             } else {
                 Impact::Invalid
             };
-            self.may_mark_rejections()
+            self.may_be_success_flag()
                 .then(|| (AS_SUCCESS_FLAG, outcome_impact(impact)))
         } else if self.holds_outcomes() {
             Some((AS_STATUS, outcome_impact(Impact::Any)))
         } else if self.lacks_all_values() {
             Some((AS_VALUE, Impact::Any))
-        } else if self.may_hold_responses() {
+        } else if self.may_hold_answers() {
             Some((AS_ANSWER, Impact::Any))
         } else if is_in_every_invocation {
-            key_candidate()
+            possible_key_meaning()
         } else {
             let mut invocations_with_field = self
                 .operations()
@@ -210,7 +206,7 @@ impl<'t> UnknownField<'t> {
             name: self.name,
             meaning,
             impact,
-            suggested_options: option("field", meaning.option, name),
+            suggested_options: option("field", meaning.name, name),
             keys: options.keys,
             implies_invalid: false,
         };
@@ -257,13 +253,13 @@ impl<'t> UnknownField<'t> {
     /// Returns whether the field could be a success flag. Such a flag must be false for at least
     /// one update, and must never be false for a read. A flag that marks reads as failed would
     /// remove them from the check, and nearly any history is valid without its reads.
-    fn may_mark_rejections(&self) -> bool {
-        let rejected_operations = || {
+    fn may_be_success_flag(&self) -> bool {
+        let operations_marked_false = || {
             self.ok_operations()
                 .filter(|(_, completion)| self.value_in(completion) == Cell::FALSE)
         };
-        rejected_operations().next().is_some()
-            && rejected_operations()
+        operations_marked_false().next().is_some()
+            && operations_marked_false()
                 .all(|(_, completion)| self.role(completion) != Some(Role::Query))
     }
 
@@ -280,10 +276,10 @@ impl<'t> UnknownField<'t> {
 
     /// Returns whether the field may hold the operations' answers. At least one read must have the
     /// field, and a completion that has the field must not have an answer elsewhere.
-    fn may_hold_responses(&self) -> bool {
+    fn may_hold_answers(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
-        let lacks_response = |(invocation, completion): (&Entry, &Entry)| {
+        let lacks_answer = |(invocation, completion): (&Entry, &Entry)| {
             // `has_single_value` means that the file has one entry and one value for the whole
             // operation. That value could be either the argument or the answer.
             if !completion.has_single_value {
@@ -302,7 +298,7 @@ impl<'t> UnknownField<'t> {
             self.ok_operations()
                 .filter(|(_, completion)| self.is_set_in(completion))
         };
-        operations_with_field().all(lacks_response)
+        operations_with_field().all(lacks_answer)
             && operations_with_field()
                 .any(|(_, completion)| self.role(completion).is_none_or(|role| role == Role::Query))
     }
@@ -368,21 +364,21 @@ impl<'t> UnknownField<'t> {
                     .cells
                     .are_equal(self.value_in(invocation), self.value_in(completion))
         };
-        let is_name = |(invocation, _)| {
+        let holds_string = |(invocation, _)| {
             self.transcript
                 .cells
                 .as_name(self.value_in(invocation))
                 .is_some()
         };
-        let are_few_names = || {
+        let is_short_history_of_strings = || {
             self.operations().count() <= MAX_SHORT_HISTORY_OPERATIONS
-                && self.operations().all(is_name)
+                && self.operations().all(holds_string)
         };
         let has_varying_values = !matches!(self.model.checker, Checker::EntireHistory(_))
             && !values().is_sorted_by(|a, b| a == b)
             && self.operations().all(is_same_in_completion);
         if !has_varying_values || !self.has_repeated_values() {
-            return (has_varying_values && are_few_names()).then_some(Impact::Remark);
+            return (has_varying_values && is_short_history_of_strings()).then_some(Impact::Remark);
         }
         // The field is unlikely to be a key if the operations are transactions, because their
         // micro-operations already have keys. The same is true if the field looks like a sequence

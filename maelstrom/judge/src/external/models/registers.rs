@@ -52,10 +52,10 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         Verdict::Invalid if settings.initial.is_nil() => first_unwritten_value(&history),
         _ => None,
     };
-    let explains_history = |initial: &Value| {
+    let makes_history_valid = |initial: &Value| {
         check_with_initial(&history, strict_nil, initial.clone()).verdict() == Verdict::Valid
     };
-    let Some(initial) = unwritten_value.filter(explains_history) else {
+    let Some(initial) = unwritten_value.filter(makes_history_valid) else {
         return Box::new(analysis);
     };
     let note = format!(
@@ -121,7 +121,7 @@ fn is_certainly_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);
     // Maps each distinct value to a small integer, its *symbol*. Returns `None` for a list, which
     // needs the full check.
-    let mut symbol = |value: Cell| {
+    let mut to_symbol = |value: Cell| {
         let next = symbols.len() as Symbol;
         let is_scalar = cells.as_seq(value).is_none();
         is_scalar.then(|| *symbols.entry(value.or(Cell::NIL)).or_insert(next))
@@ -131,16 +131,16 @@ fn is_certainly_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
         let is_answered = call.outcome == Kind::Ok;
         // A read says nothing about the state if it got no response, or if it returned `nil` and
         // `strict_nil` is off.
-        let is_unconstrained = !is_answered || (call.result.is_nil_or_absent() && !strict_nil);
+        let is_uninformative = !is_answered || (call.result.is_nil_or_absent() && !strict_nil);
         let op = match (object.role(call), cells.as_seq(call.argument)) {
             _ if call.outcome == Kind::Fail => continue,
-            (Role::Query, _) if is_unconstrained => continue,
-            (Role::Query, _) => symbol(call.result).map(RegisterOp::Read),
-            (Role::Cas, Some(&[from, to])) => symbol(from)
-                .zip(symbol(to))
+            (Role::Query, _) if is_uninformative => continue,
+            (Role::Query, _) => to_symbol(call.result).map(RegisterOp::Read),
+            (Role::Cas, Some(&[from, to])) => to_symbol(from)
+                .zip(to_symbol(to))
                 .map(|(from, to)| RegisterOp::Cas(from, to)),
             (Role::Cas, _) => None,
-            _ => symbol(call.argument).map(RegisterOp::Write),
+            _ => to_symbol(call.argument).map(RegisterOp::Write),
         };
         let Some(op) = op else {
             return false;

@@ -86,7 +86,7 @@ impl ResponseMeanings {
         options: &Options<'_>,
         notes: &mut Vec<String>,
     ) -> ResponseMeanings {
-        let answers = paired_operations.functions.iter().map(|function| {
+        let classifiers = paired_operations.functions.iter().map(|function| {
             let payload = match function.role {
                 Role::Lock => Payload::Token,
                 Role::Cas => Payload::CasValue,
@@ -94,8 +94,8 @@ impl ResponseMeanings {
             };
             ResponseClassifier::new(function.name, payload)
         });
-        let mut responses = ResponseMeanings {
-            answers: answers.collect(),
+        let mut meanings = ResponseMeanings {
+            answers: classifiers.collect(),
             cas_returns: options.cas_returns,
             cas_may_return_nil: false,
             cli_options: Vec::from_iter(
@@ -108,7 +108,7 @@ impl ResponseMeanings {
             has_explicit_not_found: transcript.has_explicit_not_found,
         };
         if conventions.is_jepsen_style && !transcript.dialect.has_declared_answers() {
-            return responses;
+            return meanings;
         }
         let splitter = OperationSplitter {
             transcript,
@@ -118,7 +118,7 @@ impl ResponseMeanings {
             numbers_as_text: options.numbers_as_text,
             ..WrittenValues::new(&splitter, paired_operations, &options.initial)
         };
-        let is_declared = |answer| {
+        let is_declared_for_cas = |answer| {
             let answer = transcript.cells.value(answer);
             transcript
                 .dialect
@@ -132,7 +132,7 @@ impl ResponseMeanings {
             .filter(|pair| pair.completion.kind == Some(Kind::Ok))
         {
             let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
-            let answers = &mut responses.answers[pair.function];
+            let classifier = &mut meanings.answers[pair.function];
             let is_number = answer.as_int().is_some();
             match pair.role {
                 Role::Query if answer.is_nil_or_absent() => {}
@@ -146,23 +146,27 @@ impl ResponseMeanings {
                         query_responses.push((answer, paired_operations.functions[pair.function]));
                     }
                 }
-                _ if splitter.is_echo(&pair, answer) => answers.record_echo(),
+                _ if splitter.is_echo(&pair, answer) => classifier.record_echo(),
                 Role::Increment if is_number => {}
                 // The user specified what a compare-and-set returns, so a number is data. In
                 // particular, 0 and 1 do not stand for failure and success.
-                Role::Cas if is_number && options.cas_returns.is_some() && !is_declared(answer) => {
-                    answers.record_echo()
+                Role::Cas
+                    if is_number
+                        && options.cas_returns.is_some()
+                        && !is_declared_for_cas(answer) =>
+                {
+                    classifier.record_echo()
                 }
                 _ if is_number
                     || answer.is_nil_or_absent()
                     || !written_values.values.contains(&answer) =>
                 {
-                    answers.record(answer, transcript)
+                    classifier.record(answer, transcript)
                 }
                 _ => {}
             }
         }
-        if responses
+        if meanings
             .answers
             .iter()
             .any(ResponseClassifier::has_success_word)
@@ -172,52 +176,52 @@ impl ResponseMeanings {
             let functions = paired_operations
                 .functions
                 .iter()
-                .zip(&mut responses.answers);
-            for (_, answers) in functions.filter(|(function, _)| function.role == Role::Cas) {
-                answers.expect_confirmation();
+                .zip(&mut meanings.answers);
+            for (_, classifier) in functions.filter(|(function, _)| function.role == Role::Cas) {
+                classifier.expect_confirmation();
             }
         }
-        notes.extend(responses.unchecked_data_note(&splitter, paired_operations));
-        responses.infer_cas_returns(&splitter, paired_operations, options);
-        responses.cas_may_return_nil = !is_declared(Cell::NIL)
+        notes.extend(meanings.unchecked_data_note(&splitter, paired_operations));
+        meanings.infer_cas_returns(&splitter, paired_operations, options);
+        meanings.cas_may_return_nil = !is_declared_for_cas(Cell::NIL)
             && matches!(
-                responses.cas_returns,
+                meanings.cas_returns,
                 Some(CasReturns::Found | CasReturns::Left)
             );
-        for (function, answers) in paired_operations.functions.iter().zip(&responses.answers) {
-            let may_find_nil = function.role == Role::Cas && responses.cas_may_return_nil;
-            responses.unknown_response_hint = responses
+        for (function, classifier) in paired_operations.functions.iter().zip(&meanings.answers) {
+            let may_find_nil = function.role == Role::Cas && meanings.cas_may_return_nil;
+            meanings.unknown_response_hint = meanings
                 .unknown_response_hint
                 .take()
-                .or_else(|| answers.unknown_response_hint(transcript, may_find_nil));
+                .or_else(|| classifier.unknown_response_hint(transcript, may_find_nil));
             if options.strict {
-                responses
+                meanings
                     .cli_options
-                    .extend(answers.cli_options(transcript));
+                    .extend(classifier.cli_options(transcript));
             }
-            notes.extend(answers.assumed_success_note().filter(|_| !may_find_nil));
+            notes.extend(classifier.assumed_success_note().filter(|_| !may_find_nil));
             notes.extend(
-                answers
+                classifier
                     .error_note(transcript)
                     .filter(|note| !notes.contains(note)),
             );
         }
-        responses.interpret_query_responses(transcript, &query_responses, &written_values, notes);
+        meanings.interpret_query_responses(transcript, &query_responses, &written_values, notes);
         // A map is interpreted field by field, so each of its fields needs its own option.
         for (cell, function) in query_responses.iter().filter(|_| options.strict) {
             let answer = transcript.cells.value(*cell);
-            if answer.as_map().is_some() && responses.results.contains_key(cell) {
-                responses
+            if answer.as_map().is_some() && meanings.results.contains_key(cell) {
+                meanings
                     .cli_options
                     .extend(transcript.inferred_options_for_response(function.name, &answer));
-                responses.cli_options.extend(inferred_field_options(
+                meanings.cli_options.extend(inferred_field_options(
                     &answer,
                     &[Field::Value, Field::Answer],
                     transcript,
                 ));
             }
         }
-        responses
+        meanings
     }
 
     /// Returns a note for the user if any update returned data, because no model checks such data.
@@ -345,8 +349,8 @@ impl ResponseMeanings {
                 // No client wrote this value, so it may be an error message. The `get` of a string
                 // store is an exception: it returns concatenations of written values, so its
                 // responses often match no single write.
-                let may_be_message = declared_kind.is_none() && function.name != "get";
-                if may_be_message && answer.as_name().and_then(mentioned_outcome).is_some() {
+                let may_be_error_message = declared_kind.is_none() && function.name != "get";
+                if may_be_error_message && answer.as_name().and_then(mentioned_outcome).is_some() {
                     self.results.insert(cell, None);
                     self.unknown_response_hint.get_or_insert_with(|| {
                         let [info, empty, value] = ["info", "empty", "value"]

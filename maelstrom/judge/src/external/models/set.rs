@@ -125,7 +125,7 @@ pub(super) fn check_linearizability(attempts: &[Attempt]) -> CheckResult {
     }
     reads.sort_by_key(|read| read.element_ids.len());
     match assign_layers(&reads, &adds) {
-        Ok(layers) => check_real_time_order(layers),
+        Ok(operations) => check_real_time_order(operations),
         Err(violation) => violation,
     }
 }
@@ -145,7 +145,7 @@ struct LayeredOperation<'h> {
     attempt: &'h Attempt,
     /// Whether this operation adds an element that an earlier operation also added. Only the first
     /// addition of an element has to take effect before the higher layers.
-    is_repeated: bool,
+    is_repeated_add: bool,
 }
 
 /// Assigns operations to layers. Reads with the same elements share an even-numbered layer. An
@@ -183,18 +183,18 @@ fn assign_layers<'h>(
         operations.extend(equal_reads.iter().map(|read| LayeredOperation {
             layer,
             attempt: read.attempt,
-            is_repeated: false,
+            is_repeated_add: false,
         }));
     }
     for (adds, read_layer) in adds.iter().zip(first_read_layer) {
         // Keep an addition if a read returned its element, or if it was acknowledged. Any other
         // addition may never have taken effect.
-        let took_effect = |add: &&&Attempt| read_layer.is_some() || add.result.is_some();
-        operations.extend(adds.iter().filter(took_effect).enumerate().map(|(i, add)| {
+        let is_kept = |add: &&&Attempt| read_layer.is_some() || add.result.is_some();
+        operations.extend(adds.iter().filter(is_kept).enumerate().map(|(i, add)| {
             LayeredOperation {
                 layer: read_layer.unwrap_or(layer + 2) - 1,
                 attempt: add,
-                is_repeated: i > 0,
+                is_repeated_add: i > 0,
             }
         }));
     }
@@ -216,36 +216,36 @@ fn incomparable_reads_result(first: &Read<'_>, second: &Read<'_>, missing: &Valu
 
 /// Checks that the order of the layers agrees with real time: an operation must not end before an
 /// operation of a lower layer begins. If the check passes, the result contains a linearization.
-fn check_real_time_order(layers: Vec<LayeredOperation<'_>>) -> CheckResult {
+fn check_real_time_order(operations: Vec<LayeredOperation<'_>>) -> CheckResult {
     let start_of = |operation: &LayeredOperation<'_>| operation.attempt.invoked;
     // The operation that began last, among those in the lower layers.
-    let mut latest_started: Option<&LayeredOperation<'_>> = None;
+    let mut last_to_start: Option<&LayeredOperation<'_>> = None;
     // Each operation takes effect as soon as it has begun and all lower layers have taken effect.
     // An entry is `(time of effect, layer, index of the invocation)`.
-    let mut linearization_points = Vec::with_capacity(layers.len());
-    for layer in layers.chunk_by(|a, b| a.layer == b.layer) {
+    let mut linearization_points = Vec::with_capacity(operations.len());
+    for layer in operations.chunk_by(|a, b| a.layer == b.layer) {
         for operation in layer {
-            if let Some(latest_started) = latest_started
-                .filter(|latest_started| start_of(latest_started) > operation.attempt.returned)
+            if let Some(last_to_start) = last_to_start
+                .filter(|last_to_start| start_of(last_to_start) > operation.attempt.returned)
             {
-                return real_time_violation(latest_started, operation);
+                return real_time_violation(last_to_start, operation);
             }
             linearization_points.push((
-                latest_started.map_or(0, start_of).max(start_of(operation)),
+                last_to_start.map_or(0, start_of).max(start_of(operation)),
                 operation.layer,
                 start_of(operation),
             ));
         }
-        let first_occurrences = layer.iter().filter(|operation| !operation.is_repeated);
-        latest_started = first_occurrences
-            .chain(latest_started)
+        let first_occurrences = layer.iter().filter(|operation| !operation.is_repeated_add);
+        last_to_start = first_occurrences
+            .chain(last_to_start)
             .max_by_key(|operation| start_of(operation));
     }
     linearization_points.sort_unstable();
     CheckResult {
         order: linearization_points
             .into_iter()
-            .map(|(.., operation)| operation)
+            .map(|(.., invocation_index)| invocation_index)
             .collect(),
         ..CheckResult::default()
     }

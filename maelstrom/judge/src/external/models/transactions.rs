@@ -62,14 +62,14 @@ fn check(history: &History, data_type: DataType, options: &Options<'_>) -> Box<d
         .iter()
         .find(|name| Level::from_name(name).is_none())
         .map(|name| format!("--consistency {name} is not defined for transactions"));
-    let mut is_proven = true;
+    let mut have_all_searches_finished = true;
     for level in checker.levels.clone() {
         // The callback `on_search` tells the caller that the history looks valid so far. Do not use it if an earlier
         // result has already made the verdict unknown.
         let on_search = options.on_search.filter(|_| unknown_reason.is_none());
         match checker.decide(level, on_search) {
             Ok(Decision::Holds) => {}
-            Ok(Decision::OutOfSteps) => is_proven = false,
+            Ok(Decision::OutOfSteps) => have_all_searches_finished = false,
             Ok(Decision::Unknown(reason)) => unknown_reason = unknown_reason.or(Some(reason)),
             Ok(Decision::Violated(finding)) => {
                 return Box::new(CheckResult::invalid(
@@ -83,7 +83,7 @@ fn check(history: &History, data_type: DataType, options: &Options<'_>) -> Box<d
     }
     match unknown_reason {
         Some(reason) => Box::new(CheckResult::unknown(reason)),
-        None if is_proven => Box::new(ValidAnalysis(data_type)),
+        None if have_all_searches_finished => Box::new(ValidAnalysis(data_type)),
         None => Box::new(WithRemarks(
             vec![NOT_RULED_OUT.to_owned()],
             Box::new(ValidAnalysis(data_type)),
@@ -128,7 +128,7 @@ impl Checker<'_> {
             Ok(search) => search,
             Err(Decision::Violated(finding)) => {
                 // If Elle's method also finds an anomaly, return its report instead.
-                self.require_no_anomaly()?;
+                self.check_with_elle()?;
                 return Ok(Decision::Violated(finding));
             }
             Err(decision) => return Ok(decision),
@@ -138,7 +138,7 @@ impl Checker<'_> {
         if search.has_unique_writes()
             && matches!(decision, Decision::Violated(_) | Decision::OutOfSteps)
         {
-            self.require_no_anomaly()?;
+            self.check_with_elle()?;
         }
         if !matches!(decision, Decision::OutOfSteps) {
             return Ok(decision);
@@ -157,7 +157,7 @@ impl Checker<'_> {
 
     /// Runs Elle's method, or reuses the result of an earlier run. Returns the analysis as `Err` if it proves an
     /// anomaly.
-    fn require_no_anomaly(&mut self) -> Result<(), Box<TxnAnalysis>> {
+    fn check_with_elle(&mut self) -> Result<(), Box<TxnAnalysis>> {
         let elle_analysis = self.elle_analysis.take().unwrap_or_else(|| {
             let levels = self.levels.iter();
             // Elle's method does not support every consistency model. Replace each level with the strongest supported
@@ -190,8 +190,8 @@ impl Analysis for ValidAnalysis {
     fn to_edn(&self) -> Value {
         let mut entries = vec![("valid?", Verdict::Valid.to_edn())];
         if self.0 == DataType::Register {
-            let none = Value::list(Vec::<Value>::new());
-            entries.extend([("anomaly-types", none), ("anomalies", Value::Nil)]);
+            let empty_list = Value::list(Vec::<Value>::new());
+            entries.extend([("anomaly-types", empty_list), ("anomalies", Value::Nil)]);
         }
         Value::map(entries)
     }

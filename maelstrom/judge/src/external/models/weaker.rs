@@ -56,7 +56,7 @@ impl WeakerModelCheck<'_> {
             .filter_map(|name| self.check_consistency_model(name))
             .max_by_key(|analysis| (analysis.verdict(), analysis.remarks().len()))
             .or_else(|| self.linearizability_result.into_inner())
-            .expect("some model was checked")
+            .expect("at least one consistency model was checked")
     }
 
     /// Checks the consistency model `name`. Returns `None` if the objects are linearizable. No separate result is
@@ -190,36 +190,36 @@ fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<Histo
     let mut entries = Vec::new();
     for object in (0..objects.len()).map(|index| objects.get(index)) {
         let key = object.key().unwrap_or_else(|| Value::keyword("register"));
-        let step =
+        let micro_op =
             |f, value: &Value| Value::vector([Value::keyword(f), key.clone(), value.clone()]);
         for call in object.calls {
             let [argument, result] =
                 [call.argument, call.result].map(|cell| transcript.cells.value(cell));
-            let steps = match object.role(call) {
+            let micro_ops = match object.role(call) {
                 // Here, `nil` may mean that the client did not record the result, so omit the read.
                 Role::Query if result.is_nil() && !is_nil_a_value => Vec::new(),
-                Role::Query => vec![step("r", &result)],
+                Role::Query => vec![micro_op("r", &result)],
                 Role::Cas => match (call.outcome, cas_arguments(argument).as_seq()) {
                     (Kind::Ok | Kind::Fail, Some([from, to])) => {
-                        vec![step("r", from), step("w", to)]
+                        vec![micro_op("r", from), micro_op("w", to)]
                     }
                     _ => return Err("a cas has no known outcome, or is not [from to]"),
                 },
-                _ => vec![step("w", &argument)],
+                _ => vec![micro_op("w", &argument)],
             };
             let [invoked, completed] = call.positions;
-            let steps = Value::vector(steps);
-            entries.push((invoked, Kind::Invoke, steps.clone()));
-            entries.extend((completed != invoked).then_some((completed, call.outcome, steps)));
+            let micro_ops = Value::vector(micro_ops);
+            entries.push((invoked, Kind::Invoke, micro_ops.clone()));
+            entries.extend((completed != invoked).then_some((completed, call.outcome, micro_ops)));
         }
     }
     entries.sort_unstable_by_key(|(position, ..)| *position);
     let mut history = History::default();
-    for (position, kind, steps) in entries {
+    for (position, kind, micro_ops) in entries {
         let entry = &transcript.entries[position as usize];
         history.push_numbered(Operation {
             kind,
-            ..transcript.operation(entry, "txn".into(), steps)
+            ..transcript.operation(entry, "txn".into(), micro_ops)
         });
     }
     Ok(history)

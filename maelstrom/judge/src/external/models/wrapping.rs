@@ -173,15 +173,15 @@ fn detect_wrapping(
             .filter_map(|cell| as_map_value(*cell, cells))
     };
     let has_keys = maps().all(|map| field_with_meaning(map, Field::Key, transcript).is_some());
-    let has_fields = maps().any(|map| {
+    let has_value_field = maps().any(|map| {
         Wrapping::Fields
             .unwrap_value(map, false, transcript)
             .is_some_and(|content| !content.is_nil())
     });
     let has_query_with_argument = pairs().any(|pair| is_query_with_argument(&pair));
-    let wrapping_and_keys = if has_keys || (has_fields && has_query_with_argument) {
+    let wrapping_and_keys = if has_keys || (has_value_field && has_query_with_argument) {
         (Wrapping::Fields, has_keys)
-    } else if !has_fields
+    } else if !has_value_field
         && maps().all(|map| {
             Wrapping::SingleEntryMap
                 .unwrap_value(map, true, transcript)
@@ -196,7 +196,7 @@ fn detect_wrapping(
     if wrapping_and_keys.1 && options.keys == Some(Keys::None) {
         return has_query_with_argument
             .then_some((wrapping_and_keys.0, false))
-            .filter(|_| has_fields);
+            .filter(|_| has_value_field);
     }
     if !has_query_with_argument {
         notes.push(format!(
@@ -210,7 +210,7 @@ impl Wrapping {
     /// Unwraps `value`. Returns `[key argument]` if the wrapper contains a key, and otherwise only
     /// the argument. Returns `None` if `value` does not have this wrapping.
     fn unwrap_value(self, value: &Value, has_keys: bool, transcript: &Transcript) -> Option<Value> {
-        let part = |meaning| field_with_meaning(value, meaning, transcript).cloned();
+        let field_value = |meaning| field_with_meaning(value, meaning, transcript).cloned();
         match self {
             Wrapping::List => Some(match value.as_seq()? {
                 [] => Value::Nil,
@@ -224,13 +224,16 @@ impl Wrapping {
             }
             Wrapping::Fields => {
                 value.as_map()?;
-                let to = part(Field::Replacement).or(part(Field::Value));
-                let argument = match (part(Field::Expected), to.or(part(Field::Answer))) {
-                    (Some(from), Some(to)) => Value::vector([from, to]),
+                let new_value = field_value(Field::Replacement).or(field_value(Field::Value));
+                let argument = match (
+                    field_value(Field::Expected),
+                    new_value.or(field_value(Field::Answer)),
+                ) {
+                    (Some(expected), Some(new_value)) => Value::vector([expected, new_value]),
                     (_, value) => value.unwrap_or_default(),
                 };
                 if has_keys {
-                    Some(Value::vector([part(Field::Key)?, argument]))
+                    Some(Value::vector([field_value(Field::Key)?, argument]))
                 } else {
                     Some(argument)
                 }

@@ -340,13 +340,13 @@ fn classify_text(text: &str) -> Option<AnswerKind> {
     // with `1`, which means success, so exclude negative numbers.
     let is_negative = text.parse::<i64>().is_ok_and(i64::is_negative);
     // In Maelstrom's protocol, a successful reply has a type such as `write_ok`.
-    let is_reply = text.strip_suffix("_ok").is_some_and(|request| {
+    let is_ok_reply_type = text.strip_suffix("_ok").is_some_and(|request| {
         request != "not" && request.bytes().all(|byte| byte.is_ascii_lowercase())
     });
     let known_kind = look_up(&KNOWN_RESPONSES, text).filter(|_| !is_negative);
     known_kind
         .or_else(|| look_up(&OUTCOME_WORDS, text))
-        .or(is_reply.then_some(AnswerKind::Success))
+        .or(is_ok_reply_type.then_some(AnswerKind::Success))
 }
 
 /// Searches `text` for one of the `OUTCOME_WORDS`, and returns the outcome that the word suggests.

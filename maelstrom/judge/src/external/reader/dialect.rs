@@ -55,7 +55,7 @@ pub(super) const ANSWER_MEANINGS: [(&str, AnswerKind); 5] = [
 ];
 
 /// The meanings that the `--type` option can give to a value of the `type` field.
-const TYPES: [(&str, Kind); 4] = [
+const TYPE_MEANINGS: [(&str, Kind); 4] = [
     ("invoke", Kind::Invoke),
     ("ok", Kind::Ok),
     ("fail", Kind::Fail),
@@ -207,7 +207,7 @@ impl Dialect {
     ///
     /// Returns an error if the meaning does not exist, or the word already has a meaning.
     pub fn set_type(&mut self, meaning: &str, word: &str) -> Result<()> {
-        let (kind, word) = (parse_meaning(&TYPES, meaning)?, without_colon(word));
+        let (kind, word) = (parse_meaning(&TYPE_MEANINGS, meaning)?, without_colon(word));
         ensure!(
             self.types.insert(word.to_owned(), kind).is_none(),
             "{word:?} has two meanings"
@@ -265,12 +265,12 @@ impl Dialect {
         }
         let is_argument = field == Field::Value && rank == Rank::Argument;
         // If the user declared a key field, infer no other key fields.
-        let is_second_key = field == Field::Key
+        let conflicts_with_declared_key = field == Field::Key
             && self
                 .fields
                 .values()
                 .any(|meaning| meaning.field == field && meaning.rank == Rank::Declared);
-        if is_second_key {
+        if conflicts_with_declared_key {
             return;
         }
         self.insert_field(name, field, rank, is_argument);
@@ -398,7 +398,7 @@ impl Dialect {
     /// Returns the entry type that `word` denotes, where `word` is a value of the `type` field. If
     /// the word has no meaning as a type, falls back to its declared meaning as a response.
     pub(super) fn entry_kind(&self, word: &Value) -> Option<Kind> {
-        let answer = || {
+        let kind_from_answer = || {
             word.as_name()
                 .and(self.answer_kind(word))
                 .map(AnswerKind::outcome)
@@ -406,7 +406,7 @@ impl Dialect {
         self.types
             .get(&format_option_value(word))
             .copied()
-            .or_else(answer)
+            .or_else(kind_from_answer)
     }
 
     /// Returns the name that the checker uses for an operation or a micro-operation, or `name`

@@ -48,7 +48,7 @@ impl Transcript {
         self.build_history(true)
     }
 
-    fn build_history(&self, responses_as_values: bool) -> History {
+    fn build_history(&self, uses_responses_as_values: bool) -> History {
         let has_numeric_keys = self.is_json && self.has_numeric_log_keys();
         let mut history = History::default();
         for entry in &self.entries {
@@ -57,7 +57,7 @@ impl Transcript {
             // `apply_answers`, swapped that field with `entry.value`. So `entry.value` now holds
             // the response, and the answer field holds the original value.
             let answer_field = self.field_value(entry, Field::Answer);
-            let restores_original_value = !responses_as_values
+            let restores_original_value = !uses_responses_as_values
                 && !answer_field.is_nil_or_absent()
                 && entry.kind != Some(Kind::Invoke);
             let mut value = self.cells.value(if restores_original_value {
@@ -75,7 +75,9 @@ impl Transcript {
             for field in self.extra_fields(entry) {
                 let value = match field.field {
                     Field::Answer if restores_original_value => self.cells.value(entry.value),
-                    Field::Answer if responses_as_values || entry.kind != Some(Kind::Invoke) => {
+                    Field::Answer
+                        if uses_responses_as_values || entry.kind != Some(Kind::Invoke) =>
+                    {
                         continue;
                     }
                     _ => self.cells.value(field.value),
@@ -209,13 +211,13 @@ fn with_keywords(f: &str, value: Value, has_numeric_keys: bool) -> Value {
         return value;
     };
     Value::vector(steps.iter().map(|step| match step.as_seq() {
-        Some([Value::Str(function) | Value::Keyword(function), rest @ ..]) => {
-            let function = function.trim().trim_start_matches(':').to_lowercase();
+        Some([Value::Str(name) | Value::Keyword(name), rest @ ..]) => {
+            let name = name.trim().trim_start_matches(':').to_lowercase();
             let rest = rest.iter().map(|part| match part {
                 Value::Map(_) if has_numeric_keys => with_numeric_keys(part),
                 _ => part.clone(),
             });
-            Value::vector([Value::keyword(function)].into_iter().chain(rest))
+            Value::vector([Value::keyword(name)].into_iter().chain(rest))
         }
         _ => step.clone(),
     }))
@@ -223,15 +225,15 @@ fn with_keywords(f: &str, value: Value, has_numeric_keys: bool) -> Value {
 
 /// Converts the keys in a poll's result from strings to numbers, so that they match the keys of the
 /// `send` operations.
-fn with_numeric_keys(logs: &Value) -> Value {
+fn with_numeric_keys(poll_result: &Value) -> Value {
     let parse_number = |key: &Value| key.as_str().and_then(Value::integer);
-    let entries = logs.as_map().into_iter().flatten();
+    let entries = poll_result.as_map().into_iter().flatten();
     Value::Map(
         entries
-            .map(|(key, log)| {
+            .map(|(key, messages)| {
                 (
                     parse_number(key).unwrap_or_else(|| key.clone()),
-                    log.clone(),
+                    messages.clone(),
                 )
             })
             .collect(),

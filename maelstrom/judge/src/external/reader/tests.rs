@@ -32,7 +32,7 @@ fn error_message(text: &str) -> String {
 }
 
 #[test]
-fn parsing_ignores_layout_and_notation() {
+fn every_layout_and_notation_gives_the_same_history() {
     let objects = JSON.trim().replace('\n', ",");
     for text in [
         EDN.to_owned(),
@@ -64,7 +64,7 @@ fn parsing_ignores_layout_and_notation() {
 }
 
 #[test]
-fn parsing_ignores_encoding_and_compression() {
+fn every_encoding_and_compression_gives_the_same_history() {
     let utf16 = |to_bytes: fn(u16) -> [u8; 2], bom: &str| -> Vec<u8> {
         let text = format!("{bom}{EDN}");
         text.encode_utf16().flat_map(to_bytes).collect()
@@ -88,7 +88,7 @@ fn parsing_ignores_encoding_and_compression() {
 }
 
 #[test]
-fn unsupported_encoding_error_states_the_cause() {
+fn unsupported_encoding_is_rejected_with_the_cause() {
     let history_followed_by = |bytes: &[u8]| [EDN.as_bytes(), bytes].concat();
     for (bytes, cause) in [
         (
@@ -110,7 +110,7 @@ fn unsupported_encoding_error_states_the_cause() {
 }
 
 #[test]
-fn non_history_error_lists_supported_formats() {
+fn file_that_is_not_a_history_is_rejected_with_a_list_of_formats() {
     for text in [
         "INFO [2026-12-18 17:52:02,100] jepsen worker 0 - jepsen.util 0 :invoke :read nil",
         "index,time,type,process,f,value\n0,0,invoke,0,read,\n",
@@ -128,7 +128,7 @@ fn non_history_error_lists_supported_formats() {
 }
 
 #[test]
-fn unreadable_history_or_bad_dialect_is_rejected_with_advice() {
+fn unreadable_history_or_bad_field_mapping_is_rejected_with_advice() {
     for (text, advice) in [
         (
             r#"{"run": {"history": [{"f": "read"}]}}"#,
@@ -247,7 +247,7 @@ fn omitted_processes_are_inferred_from_open_invocations() {
 }
 
 #[test]
-fn named_processes_are_numbered() {
+fn named_clients_are_given_numbers() {
     let text = "{:type :invoke, :f :read, :process \"a\"} {:type :invoke, :f :read, :process \"b\"}
                 {:type :ok, :f :read, :process \"a\"} {:type :info, :f :kill, :process \"nemesis\"}";
     let processes: Vec<_> = read(text)
@@ -270,11 +270,11 @@ fn named_processes_are_numbered() {
 
 #[test]
 fn entries_are_sorted_by_index_unless_indices_repeat() {
-    let mut shuffled: Vec<&str> = EDN.lines().rev().collect();
-    assert_eq!(to_edn_lines(&read(&shuffled.concat()).unwrap()), EDN);
+    let mut reversed_lines: Vec<&str> = EDN.lines().rev().collect();
+    assert_eq!(to_edn_lines(&read(&reversed_lines.concat()).unwrap()), EDN);
     // If a file contains two histories, each index occurs twice. The reader then keeps the entries
     // in file order and renumbers them.
-    shuffled.extend(EDN.lines());
+    reversed_lines.extend(EDN.lines());
     let doubled_history = read(&[EDN, EDN].concat()).unwrap();
     let indices: Vec<_> = doubled_history.iter().map(|op| op.index).collect();
     assert_eq!(indices, [0, 1, 2, 3]);
@@ -318,16 +318,16 @@ fn unix_timestamps_become_relative_to_the_first_entry() {
 /// into strings, so the reader converts them back to numbers if the `send` operations use numeric
 /// keys.
 #[test]
-fn json_poll_keys_match_send_key_type() {
+fn keys_in_json_polls_get_the_same_type_as_keys_in_sends() {
     let text = r#"{"type": "ok", "process": 0, "f": "send", "value": [["send", 9, [0, 1]]]}
                   {"type": "ok", "process": 0, "f": "poll", "value": [["poll", {"9": [[0, 1]]}]]}"#;
     let history = read(text).unwrap();
     let value = |index| history.get(index).unwrap().value.to_string();
     assert_eq!(value(0), "[[:send 9 [0 1]]]");
     assert_eq!(value(1), "[[:poll {9 [[0 1]]}]]");
-    let strings = read(&text.replace("9, ", "\"9\", ")).unwrap();
+    let history_with_string_keys = read(&text.replace("9, ", "\"9\", ")).unwrap();
     assert_eq!(
-        strings.get(1).unwrap().value.to_string(),
+        history_with_string_keys.get(1).unwrap().value.to_string(),
         "[[:poll {\"9\" [[0 1]]}]]"
     );
 }
@@ -406,7 +406,7 @@ fn parallel_parsing_matches_sequential_parsing() {
 
 /// The reader reads its input in chunks. This entry is 2 MiB long, so it spans several chunks.
 #[test]
-fn multi_chunk_entry_is_parsed() {
+fn entry_larger_than_a_chunk_is_parsed() {
     let value = "7 ".repeat(1 << 20);
     let text = format!(
         "{{:type :invoke, :process 0, :f :write, :value [{value}]}}\n{{:type :ok, :process 0}}"

@@ -22,14 +22,14 @@ impl Pattern {
 ///
 /// There is a breakpoint before each atomic operation. There is a second breakpoint after the operations that are
 /// commonly used to release a lock: an add, a swap, a store-release, and a loop of load-exclusive and store-exclusive.
-pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
+pub fn points_around_atomics(code: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     // Go stores constants at the end of a function, and a breakpoint would corrupt them. Whenever the loop discovers
     // such a constant, it lowers `end` to exclude the constant.
-    let mut end = function.len();
+    let mut end = code.len();
     let mut offset = 0;
     while offset < end {
-        let instruction = u32::from_le_bytes(*function[offset..].first_chunk()?);
+        let instruction = u32::from_le_bytes(*code[offset..].first_chunk()?);
         let is_kind = |pattern: Pattern| pattern.matches(instruction);
         if is_kind(ADD_OR_SWAP) || is_kind(STORE_RELEASE) {
             offsets.extend([offset, offset + 4]);

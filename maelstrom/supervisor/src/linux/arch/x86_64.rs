@@ -171,10 +171,10 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
 pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     let index = GO_CALL_SITES.iter().position(|site| code.ends_with(site))?;
     let target = SHARED_ADDRESS as usize + (VDSO_FUNCTIONS.len() + index) * FUNCTION_SIZE;
-    let syscall = end - 2;
-    let distance = i32::try_from(target as i64 - syscall as i64).ok()?;
+    let syscall_address = end - 2;
+    let distance = i32::try_from(target as i64 - syscall_address as i64).ok()?;
     let [a, b, c, d] = distance.to_le_bytes();
-    Some((syscall - 5, vec![0xe8, a, b, c, d]))
+    Some((syscall_address - 5, vec![0xe8, a, b, c, d]))
 }
 
 /// Identifies the legacy system calls that need their own handling, because no modern call takes the same arguments.

@@ -4,8 +4,8 @@
 //! Instructions are 1 to 15 bytes long, so the only way to find their boundaries is to decode a function from its
 //! start. A breakpoint in the middle of an instruction would corrupt that instruction.
 
-const LOCK: u8 = 0xf0;
-const OPERAND_SIZE: u8 = 0x66;
+const LOCK_PREFIX: u8 = 0xf0;
+const OPERAND_SIZE_PREFIX: u8 = 0x66;
 const REX_WIDE: u8 = 0x08;
 
 /// Returns the offsets at which to set breakpoints in a function's code. Each atomic instruction gets a breakpoint. An
@@ -54,7 +54,7 @@ fn decode(code: &[u8]) -> Option<Instruction> {
     let is_prefix = |byte: &&u8| {
         matches!(
             **byte,
-            0x26 | 0x2e | 0x36 | 0x3e | 0x40..=0x4f | 0x64..=0x67 | LOCK | 0xf2 | 0xf3
+            0x26 | 0x2e | 0x36 | 0x3e | 0x40..=0x4f | 0x64..=0x67 | LOCK_PREFIX | 0xf2 | 0xf3
         )
     };
     let (prefixes, rest) = code.split_at(code.iter().take_while(is_prefix).count());
@@ -82,8 +82,8 @@ fn decode(code: &[u8]) -> Option<Instruction> {
         Operands::ModRm(size) => address_length(operand_bytes)? + size,
     };
     let atomic = match (map, opcode) {
-        (1, 0xb0 | 0xb1) if prefixes.contains(&LOCK) => Some(Atomic::CompareAndSwap),
-        (1, 0xc0 | 0xc1) if prefixes.contains(&LOCK) => Some(Atomic::AddOrSwap),
+        (1, 0xb0 | 0xb1) if prefixes.contains(&LOCK_PREFIX) => Some(Atomic::CompareAndSwap),
+        (1, 0xc0 | 0xc1) if prefixes.contains(&LOCK_PREFIX) => Some(Atomic::AddOrSwap),
         // An `xchg` with a memory operand is atomic even without the `lock` prefix.
         (0, 0x86 | 0x87) if operand_bytes[0] >> 6 != 3 => Some(Atomic::AddOrSwap),
         _ => None,
@@ -98,7 +98,7 @@ fn decode(code: &[u8]) -> Option<Instruction> {
 fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Option<Operands> {
     use Operands::{Immediate, ModRm};
     let is_64_bit = matches!(prefixes.last(), Some(rex @ 0x40..=0x4f) if rex & REX_WIDE != 0);
-    let is_16_bit = prefixes.contains(&OPERAND_SIZE) && !is_64_bit;
+    let is_16_bit = prefixes.contains(&OPERAND_SIZE_PREFIX) && !is_64_bit;
     let immediate_size = if is_16_bit { 2 } else { 4 };
     // `test`, `not`, `neg`, `mul` and `div` share an opcode, but only `test` has an immediate value.
     let is_test = operand_bytes

@@ -48,7 +48,7 @@ impl Guest {
             return Err(Abort::Errno(libc::ENOENT));
         }
         if let Some(text) = self.virtual_file(name) {
-            let file = memory_file(&text)?;
+            let file = create_memory_file(&text)?;
             call.arguments[1] = self.copy_path_to_scratch(0, path_for_guest(&file).as_ref())?;
             call.arguments[2] &= !(libc::O_NOFOLLOW as u64);
             return self
@@ -153,11 +153,11 @@ impl Guest {
     pub(super) fn set_times(&mut self, id: Id) -> HandlerResult {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate_paths(id, Sysno::utimensat)?;
-        let (tracee, [fd, name, address, flags, ..]) = self.tracee_and_arguments(id);
+        let (tracee, [fd, path_address, times_address, flags, ..]) = self.tracee_and_arguments(id);
         let now = self.clock.wall();
         let mut requested_times = [NOW; 2];
-        if address != 0 {
-            let [a, b, c, d] = tracee.read_words(address)?;
+        if times_address != 0 {
+            let [a, b, c, d] = tracee.read_words(times_address)?;
             requested_times = [[a, b], [c, d]];
             let real_times = requested_times.map(|time| match parse_timespec(time) {
                 Some(timestamp) if timestamp.abs_diff(now) < CLOCK_TOLERANCE => NOW,
@@ -170,7 +170,7 @@ impl Guest {
 
         let file = match call.resolve_path(1) {
             _ if result != 0 => None,
-            _ if name == 0 => Some(Inode::from(&self.descriptor(id, fd)?.stat)),
+            _ if path_address == 0 => Some(Inode::from(&self.descriptor(id, fd)?.stat)),
             Some(path) if flags as i32 & libc::AT_SYMLINK_NOFOLLOW != 0 => {
                 path.symlink_metadata().ok().as_ref().map(Inode::from)
             }
@@ -293,7 +293,7 @@ fn parse_timespec([seconds, nanoseconds]: [u64; 2]) -> Option<Duration> {
     (nanoseconds < 1_000_000_000).then(|| Duration::new(seconds, nanoseconds as u32))
 }
 
-fn memory_file(text: &str) -> io::Result<File> {
+fn create_memory_file(text: &str) -> io::Result<File> {
     let mut file = File::from(rustix::fs::memfd_create("virtual", MemfdFlags::CLOEXEC)?);
     file.write_all(text.as_bytes())?;
     Ok(file)

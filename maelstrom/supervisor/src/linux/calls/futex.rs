@@ -58,12 +58,12 @@ impl Guest {
                     Duration::ZERO => Deadline::Virtual(self.clock.now()),
                     _ => self.clock.after(duration),
                 });
-                self.await_futex(id, futex, deadline)
+                self.wait_on_futex(id, futex, deadline)
             }
             libc::FUTEX_WAIT_BITSET => {
                 futex.bitset = value3 as u32;
                 let end = read_timespec(tracee, timeout_or_value2)?;
-                self.await_futex(id, futex, end.map(|end| Deadline::on_clock(clock, end)))
+                self.wait_on_futex(id, futex, end.map(|end| Deadline::on_clock(clock, end)))
             }
             command @ (libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET) => {
                 if command == libc::FUTEX_WAKE_BITSET {
@@ -108,7 +108,7 @@ impl Guest {
         }
     }
 
-    fn await_futex(&mut self, id: Id, futex: Futex, deadline: Option<Deadline>) -> HandlerResult {
+    fn wait_on_futex(&mut self, id: Id, futex: Futex, deadline: Option<Deadline>) -> HandlerResult {
         if self.thread(id).tracee.read_i32(futex.address)? != futex.value {
             return Err(Abort::Errno(libc::EAGAIN));
         }

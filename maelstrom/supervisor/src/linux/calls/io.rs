@@ -58,7 +58,7 @@ impl Guest {
         if !file.poll(PollFlags::IN)?.is_empty() {
             return Ok(Outcome::PROCEED);
         }
-        self.proceed_unless_busy(id, file, PollFlags::IN)
+        self.handle_nonblocking_call(id, file, PollFlags::IN)
     }
 
     pub(super) fn handle_write(&mut self, id: Id, call: Sysno) -> HandlerResult {
@@ -157,12 +157,12 @@ impl Guest {
             let event = Event::Files(vec![(file, events)]);
             return self.block_thread(id, Wait::new(event, Resume::Proceed));
         }
-        self.proceed_unless_busy(id, file, events)
+        self.handle_nonblocking_call(id, file, events)
     }
 
     /// Handles a non-blocking call on a descriptor. The call normally proceeds at once. If the thread is polling in a
     /// busy loop, the supervisor delays the call briefly, so that virtual time advances.
-    fn proceed_unless_busy(
+    fn handle_nonblocking_call(
         &mut self,
         id: Id,
         file: Descriptor,

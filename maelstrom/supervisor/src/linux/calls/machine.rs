@@ -74,10 +74,11 @@ impl Guest {
             }
             Sysno::sysinfo => {
                 let uptime = self.clock.read(libc::CLOCK_MONOTONIC).as_secs();
-                let (processes, unit) = (1, 1);
+                let (process_count, memory_unit_bytes) = (1, 1);
                 #[rustfmt::skip]
                 tracee.write_words(first, [
-                    uptime, 0, 0, 0, TOTAL_MEMORY_BYTES, FREE_MEMORY_BYTES, 0, 0, 0, 0, processes, 0, 0, unit,
+                    uptime, 0, 0, 0, TOTAL_MEMORY_BYTES, FREE_MEMORY_BYTES, 0, 0, 0, 0,
+                    process_count, 0, 0, memory_unit_bytes,
                 ])?;
             }
             Sysno::getrusage => {

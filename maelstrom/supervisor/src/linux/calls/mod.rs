@@ -41,7 +41,7 @@ impl Guest {
         if matches!(call, futex | nanosleep) {
             self.install_fast_path(id)?;
         }
-        let [first, second, ..] = registers.arguments();
+        let [first_arg, second_arg, ..] = registers.arguments();
         match call {
             futex => self.handle_futex(id),
             sched_yield => self.yield_now(id, Resume::Return(0)),
@@ -52,13 +52,13 @@ impl Guest {
             write | writev | sendto | sendmsg | sendmmsg => self.handle_write(id, call),
             pipe2 => self.create_pipe(id),
             flock => self.lock_file(id, call),
-            fcntl => match second as i32 {
+            fcntl => match second_arg as i32 {
                 libc::F_SETLKW | libc::F_OFD_SETLKW => self.lock_file(id, call),
                 libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => self.handle_pipe_size(id),
                 libc::F_SETFL => self.set_status_flags(id),
                 _ => Ok(Outcome::PROCEED),
             },
-            ioctl if second as u32 == libc::FIONREAD as u32 => self.handle_fionread(id),
+            ioctl if second_arg as u32 == libc::FIONREAD as u32 => self.handle_fionread(id),
             // The only other `ioctl` request that the supervisor intercepts is FIONBIO.
             ioctl => self.set_status_flags(id),
 
@@ -103,7 +103,7 @@ impl Guest {
             getdents64 => self.list_directory(id),
             getcwd | readlinkat => self.handle_path_query(id, call),
             utimensat => self.set_times(id),
-            pwrite64 | pwritev | ftruncate | fallocate => self.handle_file_change(id, first),
+            pwrite64 | pwritev | ftruncate | fallocate => self.handle_file_change(id, first_arg),
             sendfile => self.send_file(id),
             mkdirat | mknodat | linkat | symlinkat | renameat | renameat2 | unlinkat | truncate => {
                 self.handle_path_change(id, call)

@@ -71,7 +71,7 @@ impl PathCall {
     /// If the preceding argument is a directory descriptor, a relative path starts at that directory. Otherwise it
     /// starts at the guest's working directory.
     pub fn resolve_path(&self, index: usize) -> Option<PathBuf> {
-        let (path, Tracee(id)) = (self.path(index)?, self.tracee);
+        let (path, Tracee(real_id)) = (self.path(index)?, self.tracee);
         // If the supervisor opened one of the following paths, it would reach its own descriptors instead of the
         // guest's.
         if [
@@ -90,8 +90,8 @@ impl PathCall {
             .checked_sub(1)
             .map(|previous| self.arguments[previous] as i32)
         {
-            Some(fd @ 0..) => format!("/proc/{id}/fd/{fd}"),
-            _ => format!("/proc/{id}/cwd"),
+            Some(fd @ 0..) => format!("/proc/{real_id}/fd/{fd}"),
+            _ => format!("/proc/{real_id}/cwd"),
         };
         Some(Path::new(&directory).join(path))
     }

@@ -96,13 +96,13 @@ impl Guest {
         self.forward_call(id, Sysno::openat, call)
     }
 
-    /// Returns whether any of the guest's processes has `file` open.
-    fn has_file_open(&self, file: Inode) -> bool {
+    /// Returns whether any of the guest's processes has the file with this inode open.
+    fn has_file_open(&self, inode: Inode) -> bool {
         self.processes
             .values()
             .flat_map(|process| std::fs::read_dir(format!("/proc/{}/fd", process.leader.0)))
             .flatten()
             .flat_map(|entry| entry?.path().metadata())
-            .any(|metadata| Inode::from(&metadata) == file)
+            .any(|metadata| Inode::from(&metadata) == inode)
     }
 }

@@ -15,12 +15,12 @@ impl Guest {
     pub(super) fn handle_id_call(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (_, [first, second, ..]) = self.tracee_and_arguments(id);
         let caller_process = self.thread(id).process;
-        let id_or_default = |argument: u64, default| match argument as Id {
+        let default_if_zero = |argument: u64, default| match argument as Id {
             0 => default,
-            id => id,
+            nonzero_id => nonzero_id,
         };
         let target_process = match call {
-            Sysno::getpgid | Sysno::setpgid => id_or_default(first, caller_process),
+            Sysno::getpgid | Sysno::setpgid => default_if_zero(first, caller_process),
             _ => caller_process,
         };
         let process = self
@@ -33,7 +33,7 @@ impl Guest {
             Sysno::getpgid => process.group,
             Sysno::getsid => self.first_process,
             Sysno::setpgid => {
-                process.group = id_or_default(second, target_process);
+                process.group = default_if_zero(second, target_process);
                 0
             }
             Sysno::setsid => {
@@ -53,14 +53,18 @@ impl Guest {
     /// Handles a `prlimit64` call whose process ID is nonzero. That ID is virtual, so it must be translated to the real
     /// ID.
     pub(super) fn handle_prlimit(&mut self, id: Id) -> HandlerResult {
-        let (_, [target, resource, new, old, ..]) = self.tracee_and_arguments(id);
+        let (_, [target, resource, new_limit, old_limit, ..]) = self.tracee_and_arguments(id);
         let thread = self
             .threads
             .get(&(target as Id))
             .ok_or(Abort::Errno(libc::ESRCH))?;
         let real_id = thread.tracee.0 as u64;
-        self.execute_call(id, Sysno::prlimit64, &[real_id, resource, new, old])
-            .map(Outcome::returning)
+        self.execute_call(
+            id,
+            Sysno::prlimit64,
+            &[real_id, resource, new_limit, old_limit],
+        )
+        .map(Outcome::returning)
     }
 
     /// Returns the processes that match `selector`, which is interpreted like the `pid` argument of `kill` or `wait4`.
@@ -68,13 +72,13 @@ impl Guest {
     pub(super) fn processes_matching(&self, caller: Id, selector: i32) -> Vec<Id> {
         self.processes
             .iter()
-            .filter(|(id, process)| match selector {
-                -1 => **id != caller,
+            .filter(|(pid, process)| match selector {
+                -1 => **pid != caller,
                 0 => process.group == self.processes[&caller].group,
-                1.. => **id == selector,
+                1.. => **pid == selector,
                 _ => process.group == selector.wrapping_neg(),
             })
-            .map(|(id, _)| *id)
+            .map(|(pid, _)| *pid)
             .collect()
     }
 

@@ -147,8 +147,8 @@ impl Guest {
             // An ID below the range of virtual IDs may belong to a real process outside the guest, so return `EPERM`
             // for such an ID. `ESRCH` would tell the guest that the process is dead, and the guest might then delete
             // that process's lock files.
-            let is_real = (1..FIRST_ID_RANGE.start).contains(&target);
-            return Err(Abort::Errno(if is_real {
+            let may_be_real_process = (1..FIRST_ID_RANGE.start).contains(&target);
+            return Err(Abort::Errno(if may_be_real_process {
                 libc::EPERM
             } else {
                 libc::ESRCH
@@ -225,13 +225,13 @@ impl Guest {
         // suppress the signal.
         if signal == libc::SIGSEGV && info[SIGNAL_CODE_INDEX] == libc::SI_KERNEL {
             let registers = tracee.registers()?;
-            let mut code = [0; 4];
+            let mut instruction = [0; 4];
             if tracee
-                .read(registers.instruction_pointer(), &mut code)
+                .read(registers.instruction_pointer(), &mut instruction)
                 .is_ok()
             {
                 let counter = self.clock.read(libc::CLOCK_MONOTONIC).as_nanos() as u64;
-                if let Some(registers) = registers.after_counter_read(code, counter) {
+                if let Some(registers) = registers.after_counter_read(instruction, counter) {
                     tracee.set_registers(registers)?;
                     return Ok(0);
                 }

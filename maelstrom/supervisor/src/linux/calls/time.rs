@@ -44,17 +44,18 @@ impl Guest {
 
     pub(super) fn handle_sleep(&mut self, id: Id, call: Sysno) -> HandlerResult {
         // The signatures are `nanosleep(request, remaining)` and `clock_nanosleep(clock, flags, request, remaining)`.
-        let (tracee, [a, b, c, d, ..]) = self.tracee_and_arguments(id);
+        let (tracee, [first, second, third, fourth, ..]) = self.tracee_and_arguments(id);
         let (request_address, remaining_address) = if call == Sysno::nanosleep {
-            (a, b)
+            (first, second)
         } else {
-            (c, d)
+            (third, fourth)
         };
         let time = read_timespec(tracee, request_address)?.ok_or(Abort::Errno(libc::EFAULT))?;
         self.record_sleep(id, time);
-        let is_absolute = call == Sysno::clock_nanosleep && b as i32 & libc::TIMER_ABSTIME != 0;
+        let is_absolute =
+            call == Sysno::clock_nanosleep && second as i32 & libc::TIMER_ABSTIME != 0;
         let deadline = if is_absolute {
-            Deadline::on_clock(a as i32, time)
+            Deadline::on_clock(first as i32, time)
         } else {
             self.clock.after(time)
         };

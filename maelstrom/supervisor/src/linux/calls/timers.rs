@@ -31,7 +31,7 @@ enum TimerId {
     Posix(i32),
     /// A timerfd, identified by its descriptor. The supervisor gives the guest an eventfd in place of a real timerfd.
     /// The two behave the same when they are read or polled.
-    File(i32),
+    Timerfd(i32),
 }
 
 /// The effect of a timer when it fires.
@@ -144,7 +144,7 @@ impl Guest {
                     self.record_signal(process);
                 }
             }
-            (Action::Eventfd(expected_id), TimerId::File(fd)) => {
+            (Action::Eventfd(expected_id), TimerId::Timerfd(fd)) => {
                 match self.find_eventfd(process, fd, expected_id) {
                     Some(file) => drop(rustix::io::write(&file, &count.to_ne_bytes())?),
                     None => drop(self.timers.0.remove(&key)),
@@ -234,9 +234,9 @@ impl Guest {
         } else if event == 0 {
             signal_action(libc::SIGALRM, timer_id, timer_id as u64, None)
         } else {
-            let [value, kind, thread] = tracee.read_words(event)?;
-            let signal = kind as i32;
-            match (kind >> 32) as i32 {
+            let [value, signal_and_method, thread] = tracee.read_words(event)?;
+            let signal = signal_and_method as i32;
+            match (signal_and_method >> 32) as i32 {
                 libc::SIGEV_NONE => Action::Nothing,
                 _ if !(1..=64).contains(&signal) => return Err(Abort::Errno(libc::EINVAL)),
                 libc::SIGEV_THREAD_ID => signal_action(signal, timer_id, value, Some(thread as Id)),
@@ -277,7 +277,7 @@ impl Guest {
                 self.timers.0.retain(|_, timer| {
                     !matches!((timer.action, action), (Action::Eventfd(a), Action::Eventfd(b)) if a == b)
                 });
-                let key = (process, TimerId::File(fd as i32));
+                let key = (process, TimerId::Timerfd(fd as i32));
                 self.timers.0.insert(key, Timer::new(first as i32, action));
             }
             return Ok(Outcome::returning(fd));

@@ -67,8 +67,8 @@ impl Guest {
     /// The thread may skip sleeps only if it is the only runnable thread. Skipping is also disabled while the
     /// optimization in module `poller` is active, because that optimization relies on the monitor thread staying
     /// asleep.
-    pub(in crate::platform) fn reset_fast_paths(&self, is_only_runnable: bool) {
-        let may_skip = is_only_runnable && self.poller.is_none();
+    pub(in crate::platform) fn reset_fast_paths(&self, is_only_runnable_thread: bool) {
+        let may_skip = is_only_runnable_thread && self.poller.is_none();
         let sleeps = if may_skip { MAX_SKIPPED_SLEEPS } else { 0 };
         self.clock.memory.store(SLEEPS_LEFT_OFFSET, sleeps);
         self.clock.memory.store(WAKE_COUNT_OFFSET, 0);

@@ -72,27 +72,27 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
         .iter()
         .find_map(|name| Some(binary.section(name)?.1.to_vec()))?;
     i32_at(&table, 0).filter(|magic| MAGIC_NUMBERS.contains(magic))?;
-    let header_field = |index: usize| {
+    let header_field = |number: usize| {
         Some(usize::from_ne_bytes(
-            *table.get(8 * index..)?.first_chunk()?,
+            *table.get(8 * number..)?.first_chunk()?,
         ))
     };
     // The header consists of 8-byte fields. Field 1 is the number of functions, and field 3 is the address at which the
     // Go code starts (or 0). Fields 4 and 8 are the offsets of the function names and of the function index.
     let (count, recorded_start) = (header_field(1)?, header_field(3)? as u64);
-    let (names, index) = (
+    let (names, function_index) = (
         table.get(header_field(4)?..)?,
         table.get(header_field(8)?..)?,
     );
     // For each function, the function index holds two 4-byte words: the offset of the code and the offset of the
     // metadata. The second word of the metadata is the offset of the function's name.
-    let index_word = |offset| usize::try_from(i32_at(index, offset)?).ok();
+    let word_at = |offset| usize::try_from(i32_at(function_index, offset)?).ok();
     let function_at = |number: usize| {
-        let name = names.get(index_word(index_word(8 * number + 4)? + 4)?..)?;
+        let name = names.get(word_at(word_at(8 * number + 4)? + 4)?..)?;
         let name = CStr::from_bytes_until_nul(name).ok()?;
         Some(Function {
             name: name.to_string_lossy().into_owned(),
-            code: index_word(8 * number)? as u64..index_word(8 * number + 8)? as u64,
+            code: word_at(8 * number)? as u64..word_at(8 * number + 8)? as u64,
         })
     };
     let mut functions: Vec<Function> = (0..count).map(function_at).collect::<Option<_>>()?;
@@ -107,14 +107,15 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
 
 /// Returns the address at which the Go code starts. This is the fallback for a table that does not record the address.
 fn code_start(binary: &mut Binary, functions: &[Function]) -> Option<u64> {
-    let (text, _) = binary.section(".text")?;
+    let (text_start, _) = binary.section(".text")?;
     // Test whether the Go code starts at `.text`. If it does, Go's startup function (`_rt0_*`) is at the program's
     // entry point. If not, a C linker has put other code first, so use the symbol `runtime.text` instead.
     let is_entry_point = |function: &Function| {
-        function.name.starts_with("_rt0_") && text + function.code.start == binary.entry_point()
+        function.name.starts_with("_rt0_")
+            && text_start + function.code.start == binary.entry_point()
     };
     if functions.iter().any(is_entry_point) {
-        return Some(text);
+        return Some(text_start);
     }
     binary.functions_named(&["runtime.text"]).pop()
 }

@@ -1,12 +1,12 @@
 //! Keeps the monitor thread of Go's runtime (`sysmon`) asleep while the program is idle.
 //!
 //! The monitor thread preempts goroutines, and reassigns the work of threads that block in a system call. It runs in a
-//! loop with short sleeps. If it finds the program idle after a sleep, it waits on a futex. The program must then wake
-//! the monitor during its next system call, which would cost one wake-up per incoming message.
+//! loop with short sleeps. If it finds the program idle after a sleep, it waits on a futex. The next system call of the
+//! program must then wake the monitor, so each incoming message costs an extra wake-up.
 //!
-//! The supervisor, which controls the program (the `Guest`) through ptrace, avoids that cost. While all other threads
-//! are waiting for work, the supervisor extends the monitor's current sleep, up to a limit. The monitor thus does not
-//! notice that the program is idle, and does not wait on the futex.
+//! This module avoids that cost. The supervisor controls the program, called the `Guest`, through ptrace. While all
+//! other threads are waiting for work, the supervisor extends the monitor's current sleep, up to a limit. The monitor
+//! thus does not notice that the program is idle, and does not wait on the futex.
 
 use std::time::Duration;
 
@@ -26,8 +26,8 @@ const MAX_EXTENSION: Duration = Duration::from_secs(1);
 pub struct Monitor(Option<Id>);
 
 impl Guest {
-    /// Identifies the monitor thread by its sleeps. The monitor is assumed to be the first thread that sleeps for
-    /// exactly 20 µs, which is the monitor's shortest sleep.
+    /// Records that thread `id` goes to sleep, in order to identify the monitor thread. The monitor is assumed to be
+    /// the first thread that sleeps for exactly 20 µs, which is the monitor's shortest sleep.
     ///
     /// Does nothing if `self.poller` is `None`. That field is set only for a Go program that waits for its input in
     /// Go's network poller.
@@ -46,7 +46,8 @@ impl Guest {
         let monitor = self.poller.as_ref().and_then(|poller| poller.monitor.0);
         let is_extended = monitor == Some(id)
             && thread.registers.call() == Some(Sysno::nanosleep)
-            && (self.threads.iter()).all(|(other, thread)| *other == id || is_parked(thread));
+            && (self.threads.iter())
+                .all(|(other, thread)| *other == id || is_waiting_for_work(thread));
         if is_extended {
             return Some(Deadline::Virtual(
                 self.clock.time_of(deadline) + MAX_EXTENSION,
@@ -58,11 +59,11 @@ impl Guest {
 
 /// Returns whether a thread is waiting for work, judging by its last system call. Go's runtime waits for work with
 /// either `epoll_pwait` or a futex wait.
-fn is_parked(thread: &Thread) -> bool {
-    let operation = thread.registers.arguments()[1] as i32;
+fn is_waiting_for_work(thread: &Thread) -> bool {
+    let futex_operation = thread.registers.arguments()[1] as i32;
     match thread.registers.call() {
         Some(Sysno::epoll_pwait) => true,
-        Some(Sysno::futex) => operation == libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG,
+        Some(Sysno::futex) => futex_operation == libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG,
         _ => false,
     }
 }

@@ -41,13 +41,13 @@ impl Function {
     pub fn is_on_call_stack(&self, tracee: Tracee, registers: Registers) -> bool {
         let mut frame = registers.frame_pointer();
         for _ in 0..MAX_FRAMES {
-            let Ok([next, return_address]) = tracee.read_words(frame) else {
+            let Ok([caller_frame, return_address]) = tracee.read_words(frame) else {
                 break;
             };
             if self.0.contains(&return_address) {
                 return true;
             }
-            frame = next;
+            frame = caller_frame;
         }
         false
     }

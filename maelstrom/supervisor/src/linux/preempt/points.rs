@@ -149,7 +149,7 @@ fn go_pause_addresses(binary: &mut Binary) -> Option<Vec<u64>> {
         .filter(|function| function.is_sync_function());
     let user_functions = functions.iter().filter(|function| !function.is_internal());
     let mut pause_addresses =
-        points_around_atomics(binary, user_functions.map(|function| function.code.clone()))?;
+        addresses_around_atomics(binary, user_functions.map(|function| function.code.clone()))?;
     pause_addresses.extend(sync_functions.map(|function| function.code.start));
     Some(pause_addresses)
 }
@@ -161,12 +161,12 @@ fn rust_pause_addresses(binary: &mut Binary) -> Option<Vec<u64>> {
         return None;
     }
     let functions = binary.unwindable_functions()?;
-    points_around_atomics(binary, functions.into_iter())
+    addresses_around_atomics(binary, functions.into_iter())
 }
 
 /// Returns the addresses just before and just after each atomic instruction in `functions`. Each function is given as
 /// an address range.
-fn points_around_atomics(
+fn addresses_around_atomics(
     binary: &mut Binary,
     functions: impl Iterator<Item = Range<u64>>,
 ) -> Option<Vec<u64>> {

@@ -46,12 +46,12 @@ impl Guest {
             let is_other_ready_thread = |(other, thread): (&Id, &Thread)| {
                 *other != id && matches!(thread.state, State::Ready(_))
             };
-            let may_be_blocked = self.active_pauses().next().is_some()
+            let other_may_hold_lock = self.active_pauses().next().is_some()
                 || self.threads.iter().any(is_other_ready_thread);
             // The "computing" alarm interrupts a thread that has been running for a while.
             self.shared
                 .watchdog
-                .set_computing_alarm_enabled(may_be_blocked);
+                .set_computing_alarm_enabled(other_may_hold_lock);
         }
     }
 

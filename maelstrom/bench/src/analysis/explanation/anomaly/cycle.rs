@@ -20,7 +20,7 @@ const TRANSACTIONS_MAX: usize = 6;
 const MICRO_OPS_MAX: usize = 5;
 
 /// If a read returned a list, a picture shows only this many elements from the end of the list.
-const ELEMENTS_SHOWN: usize = 5;
+const LIST_ELEMENTS_MAX: usize = 5;
 
 /// The maximum length of a micro-operation's description in a picture, in characters.
 const MICRO_OP_CHARS_MAX: usize = 34;
@@ -36,19 +36,21 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
             fractured_read_writer(dependencies).is_none(),
         )
     });
-    let anomalies = cycles.into_iter().filter_map(|(anomaly, dependencies)| {
-        let operations = dependencies
-            .iter()
-            .map(|dependency| records.history.get(dependency.first));
-        let operations = operations.collect::<Option<_>>()?;
-        Some(
-            Cycle {
-                operations,
-                dependencies,
-            }
-            .describe(records, anomaly),
-        )
-    });
+    let anomalies = cycles
+        .into_iter()
+        .filter_map(|(anomaly_name, dependencies)| {
+            let operations = dependencies
+                .iter()
+                .map(|dependency| records.history.get(dependency.first));
+            let operations = operations.collect::<Option<_>>()?;
+            Some(
+                Cycle {
+                    operations,
+                    dependencies,
+                }
+                .describe(records, anomaly_name),
+            )
+        });
     anomalies.collect()
 }
 
@@ -108,7 +110,7 @@ fn fractured_read_writer(dependencies: &[Dependency]) -> Option<usize> {
 impl<'a> Cycle<'a> {
     /// Returns the two halves of the headline. The first half, the *claim*, states what is wrong. The second half gives
     /// the evidence. `clauses` describes the dependencies, with one clause for each.
-    fn headline_parts(&self, records: &Records<'_>, reasons: &[String]) -> (String, String) {
+    fn headline_parts(&self, records: &Records<'_>, clauses: &[String]) -> (String, String) {
         let (count, dependencies) = (self.operations.len(), self.dependencies);
         let count_word = ["Two", "Three", "Four", "Five", "Six"][count - 2];
         let nodes: BTreeSet<String> = self.operations.iter().map(|op| records.node(op)).collect();
@@ -116,7 +118,7 @@ impl<'a> Cycle<'a> {
         let preposition = if are_nodes_known { "on" } else { "of" };
         let subject = format!("{count_word} transactions {preposition} {}", list(nodes));
         let contradiction_claim = format!("{subject} contradict each other");
-        let [first, second] = reasons else {
+        let [first, second] = clauses else {
             let order = (1..count).map(|number| format!("T{number} comes before T{}", number + 1));
             let order = order.collect::<Vec<_>>().join(", ");
             return (
@@ -177,39 +179,39 @@ impl<'a> Cycle<'a> {
         )
     }
 
-    fn describe(&self, records: &'a Records<'a>, anomaly: &str) -> Anomaly<'a> {
+    fn describe(&self, records: &'a Records<'a>, anomaly_name: &str) -> Anomaly<'a> {
         let count = self.operations.len();
         let name = |index: usize| format!("T{}", index % count + 1);
-        let (mut draft, mut transactions, mut reasons) =
+        let (mut draft, mut transactions, mut clauses) =
             (Draft::new(records), Vec::new(), Vec::new());
         for (index, (operation, dependency)) in
             self.operations.iter().zip(self.dependencies).enumerate()
         {
             let (first, second) = (name(index), name(index + 1));
-            let [sentence, reason] = describe_dependency(dependency, &first, &second);
+            let [clause, label] = describe_dependency(dependency, &first, &second);
             let prefix = if index + 1 == count { "But " } else { "" };
             let proof = find_order_proof(records, dependency).map(|read| {
                 let (client, read_index) = (records.client(read), read.index);
                 format!(" ({client} read them in this order, operation {read_index})")
             });
             let proof = proof.unwrap_or_default();
-            let text = format!("{prefix}{first} comes before {second}: {sentence}{proof}.");
+            let text = format!("{prefix}{first} comes before {second}: {clause}{proof}.");
             let invoked_at = records.pair(operation).0.time;
             let record = Record::Operation(operation.index);
             draft.add_event(invoked_at, &records.node(operation), text, record);
             transactions.push(Transaction {
                 client: records.client(operation) + &records.node_phrase(operation, " on "),
                 parts: self.shown_micro_ops(index),
-                reason,
+                reason: label,
             });
-            reasons.push(sentence);
+            clauses.push(clause);
         }
-        let (claim, detail) = self.headline_parts(records, &reasons);
+        let (claim, detail) = self.headline_parts(records, &clauses);
         draft.picture = Some(Picture::Cycle(transactions));
         Anomaly {
             detail: Some(detail),
             symptoms: self.missed_writes(),
-            ..Anomaly::new(anomaly, claim, draft)
+            ..Anomaly::new(anomaly_name, claim, draft)
         }
     }
 
@@ -260,7 +262,7 @@ impl<'a> Cycle<'a> {
         shown_indices.truncate(MICRO_OPS_MAX);
         shown_indices.sort();
         let parts = shown_indices.into_iter().map(|op_index| {
-            let is_missed_write = outgoing.relation == "rw" && outgoing_op == Some(op_index);
+            let has_missed_a_write = outgoing.relation == "rw" && outgoing_op == Some(op_index);
             let events = [
                 (outgoing_op, transaction),
                 (incoming_op, previous_transaction),
@@ -269,13 +271,13 @@ impl<'a> Cycle<'a> {
             let events = events.filter(|(evidence_op, _)| *evidence_op == Some(op_index));
             Part {
                 text: shortened(
-                    &step_in_words(&micro_ops[op_index], ELEMENTS_SHOWN),
+                    &step_in_words(&micro_ops[op_index], LIST_ELEMENTS_MAX),
                     MICRO_OP_CHARS_MAX,
                 ),
                 unseen: outgoing
                     .next
                     .as_ref()
-                    .filter(|_| is_missed_write)
+                    .filter(|_| has_missed_a_write)
                     .map(Value::words),
                 events: events.map(|(_, event)| event).collect(),
             }

@@ -16,10 +16,10 @@ use crate::history::{Kind, Operation};
 /// The maximum number of keys to examine when looking for reads that disagree.
 const KEYS_MAX: usize = 8;
 /// The maximum number of reads to compare for each key. The reads with the shortest lists are kept.
-const LISTS_MAX: usize = 60;
+const READS_MAX: usize = 60;
 
 /// When several transactions overwrote the same version, an example shows at most this many of them.
-const UPDATES_MAX: usize = 3;
+const OVERWRITES_MAX: usize = 3;
 
 /// Returns one example for each key whose reads disagree about the order of the list. If there is no such example,
 /// looks for transactions that overwrote the same version, and returns at most one example of that anomaly.
@@ -72,7 +72,7 @@ fn describe_order_conflict<'a>(
     let mut reads = all_reads.clone();
     reads.sort_by_key(|(_, list)| (elements(list).len(), *list));
     reads.dedup_by(|(a, list), (b, other)| list == other && records.node(a) == records.node(b));
-    reads.truncate(LISTS_MAX);
+    reads.truncate(READS_MAX);
     let pairs = reads.iter().enumerate();
     let pairs = pairs.flat_map(|(index, a)| reads[index + 1..].iter().map(move |b| [*a, *b]));
     let conflicts = pairs.filter_map(|mut pair| {
@@ -189,7 +189,7 @@ fn describe_overwrites<'a>(
 ) -> Option<Anomaly<'a>> {
     let (key, version) = (contradiction.key.as_ref()?, contradiction.values.first()?);
     let mut operations = records.operations(&contradiction.operations);
-    operations.truncate(UPDATES_MAX);
+    operations.truncate(OVERWRITES_MAX);
     let first_two: [&Operation; 2] = *operations.first_chunk()?;
     let mut draft = Draft::new(records);
     draft.subject.key = Some(key);

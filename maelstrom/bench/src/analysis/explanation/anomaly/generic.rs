@@ -172,13 +172,13 @@ fn describe_two_leaders<'a>(
 ) -> Option<Conflict<'a>> {
     let operations = *replies.first_chunk()?;
     let [first, second] = operations.map(|reply| leader_reply(records, reply));
-    let ([a, first, term], [b, second, _]) = (first?, second?);
-    let detail = match (a == b, a == first && b == second) {
+    let ([a, leader_of_a, term], [b, leader_of_b, _]) = (first?, second?);
+    let detail = match (a == b, a == leader_of_a && b == leader_of_b) {
         (true, _) => format!("{a} reported first one and then the other"),
         (_, true) => "each reported itself as the leader".to_owned(),
         _ => format!("according to {a} and {b}"),
     };
-    let claim = format!("{first} and {second} were both leaders in term {term}");
+    let claim = format!("{leader_of_a} and {leader_of_b} were both leaders in term {term}");
     Some(Conflict {
         operations,
         claim,
@@ -237,8 +237,8 @@ fn describe_term_regression<'a>(
 ) -> Option<Conflict<'a>> {
     let operations = *replies.first_chunk()?;
     let [old, new] = operations.map(|reply| leader_reply(records, reply));
-    let ([node, _, old], [_, _, new]) = (old?, new?);
-    let claim = format!("{node} went back from term {old} to term {new}");
+    let ([node, _, old_term], [_, _, new_term]) = (old?, new?);
+    let claim = format!("{node} went back from term {old_term} to term {new_term}");
     Some(Conflict {
         operations,
         claim,
@@ -274,11 +274,11 @@ mod tests {
     use crate::workload::UniqueIds;
 
     #[test]
-    fn timestamp_ids_are_recognized() {
+    fn headline_points_out_that_duplicate_ids_are_timestamps() {
         // The history has an entry every 10 ms, so an ID is generated every 20 ms. The first two operations return the
         // same ID.
-        let headline = |first: i64, step: i64| {
-            let ids = (0..20).map(|number| (number % 2, first + step * number.max(1)));
+        let headline = |first_id: i64, id_increment: i64| {
+            let ids = (0..20).map(|number| (number % 2, first_id + id_increment * number.max(1)));
             let history: Vec<String> = ids
                 .map(|(client, id)| {
                     format!("{client} invoke generate nil\n{client} ok generate {id}")

@@ -41,7 +41,7 @@ const POLL_ANOMALIES: [&str; 7] = [
 
 /// The maximum number of offset collisions to examine when looking for the clearest explanation. In a *collision*, two
 /// sends are assigned the same offset.
-const DUPLICATE_OFFSETS_MAX: usize = 8;
+const COLLISIONS_MAX: usize = 8;
 
 /// Returns examples of the log's anomalies. The first example shows the most important anomaly in a grid. Each further
 /// example describes one offset collision.
@@ -50,7 +50,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let inconsistency =
         contradictions.find(|contradiction| contradiction.anomaly == INCONSISTENT_OFFSETS);
     let keys = inconsistency.iter().flat_map(|_| keys(records));
-    let duplicates = keys.flat_map(|key| {
+    let collisions = keys.flat_map(|key| {
         let mut last_send_by_offset = BTreeMap::new();
         let sends = LogView::all_for_key(records, key)
             .into_iter()
@@ -65,9 +65,9 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
             ))
         })
     });
-    let duplicates = duplicates.take(DUPLICATE_OFFSETS_MAX);
+    let collisions = collisions.take(COLLISIONS_MAX);
     let collision_examples =
-        duplicates.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
+        collisions.map(|(key, pair)| describe_collision(records, key, pair.each_ref()));
     // The caller tries to find the cause behind each example. If it finds no cause at all, it shows the first example.
     // The grid goes first because it is more informative than a pair of colliding sends.
     describe_all_in_grids(records)
@@ -77,7 +77,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 }
 
 /// Describes two sends that were assigned the same offset. The log's other anomalies follow from this collision.
-fn describe_same_offset<'a>(
+fn describe_collision<'a>(
     records: &'a Records<'a>,
     key: &'a Value,
     pair: [&LogView<'a>; 2],
@@ -365,16 +365,17 @@ impl<'a> AffectedMessages<'a> {
             views.map(|view| view.operation).collect()
         };
         let (sends, polls) = (operations_of(true), operations_of(false));
-        // `action` is a pair of verbs. The first is used with node names, and the second with client names if the nodes
-        // are unknown. If the grid shows no send, the subject comes from the polls instead.
-        let describe_senders = |action: [&str; 2]| {
-            records.subject_and_verb(if sends.is_empty() { &polls } else { &sends }, action)
+        // Builds the subject and verb of a sentence about the sends, or about the polls if the grid shows no send.
+        // `verbs[0]` is used if the subject is a node. If the nodes are unknown, the subject is a client and `verbs[1]`
+        // is used.
+        let describe_senders = |verbs: [&str; 2]| {
+            records.subject_and_verb(if sends.is_empty() { &polls } else { &sends }, verbs)
         };
         // Blame only the last operation of the proof. The other polls in the grid are there for comparison, and may be
         // correct.
         let last_operation =
             records.operations(contradiction.operations.last().copied().as_slice());
-        let describe_pollers = |action| records.subject_and_verb(&last_operation, action);
+        let describe_pollers = |verbs| records.subject_and_verb(&last_operation, verbs);
         let (noun, pronoun) = if contradiction.values.len() == 1 {
             ("message", "it")
         } else {

@@ -10,7 +10,7 @@ use crate::explanation::records::Records;
 use crate::history::Operation;
 
 /// The maximum number of lost elements to examine when looking for the clearest cause.
-const LOST_VALUES_MAX: usize = 8;
+const MAX_LOST_ELEMENTS: usize = 8;
 
 /// Returns examples of lost elements. Each example pairs an element with one read that lacks it.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
@@ -18,7 +18,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         return Vec::new();
     };
     let mut examples = Vec::new();
-    for lost in analysis.lost_elements.iter().take(LOST_VALUES_MAX) {
+    for lost in analysis.lost_elements.iter().take(MAX_LOST_ELEMENTS) {
         let set_reads = records.recent_set_reads(&lost.element);
         // Make an example for every node whose last read lacks the element, because some nodes give clearer
         // explanations than others. Suppose that a message to n1 was dropped, and that n1 would have passed the element
@@ -43,13 +43,13 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
             let node = records.node(read);
             // For contrast, find the latest read that did contain the element. Prefer a read on the same node.
             let reads_with_element = set_reads.iter().filter(|set_read| set_read.has_element);
-            let best_read = reads_with_element
+            let contrasting_read = reads_with_element
                 .max_by_key(|candidate| (candidate.node == node, candidate.read.index));
             build_example(
                 records,
                 lost,
                 read,
-                best_read.map(|candidate| candidate.read),
+                contrasting_read.map(|candidate| candidate.read),
             )
         }));
     }
@@ -61,7 +61,7 @@ fn build_example<'a>(
     records: &'a Records<'a>,
     lost: &'a LostElement,
     read: &'a Operation,
-    read_with_value: Option<&'a Operation>,
+    read_with_element: Option<&'a Operation>,
 ) -> Option<Anomaly<'a>> {
     let element = &lost.element;
     let mut adds = records.history.pairs().map(|(add, _)| add);
@@ -69,13 +69,13 @@ fn build_example<'a>(
     let mut draft = Draft::new(records);
     draft.subject.member = Some(element);
     let add_event = draft.add_operation(add, Tone::Plain);
-    let read_with_value = read_with_value.or_else(|| records.history.get(lost.last_present?));
+    let read_with_element = read_with_element.or_else(|| records.history.get(lost.last_present?));
     // Show `read` as contradicting a read that did contain the element. If there is no such read, use the add instead.
-    let correct_event = read_with_value.map_or(add_event, |read_with_value| {
-        draft.add_operation(read_with_value, Tone::Established)
+    let contradicted_event = read_with_element.map_or(add_event, |read_with_element| {
+        draft.add_operation(read_with_element, Tone::Established)
     });
     let wrong_event = draft.add_operation(read, Tone::Wrong);
-    draft.set_contradiction(correct_event, wrong_event);
+    draft.set_contradiction(contradicted_event, wrong_event);
     let detail = match (records.ok_completion(add), records.known_node(add)) {
         (None, _) => "another read had returned it".to_owned(),
         (_, Some(node)) => format!("{node} had acknowledged it"),

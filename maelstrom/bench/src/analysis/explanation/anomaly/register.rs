@@ -11,19 +11,19 @@ use crate::history::{Kind, Operation};
 
 /// The maximum number of recent writes to consider. This limit applies in two places: in the search for a faulty
 /// compare-and-set, and in the list of writes that `fallback_pattern` shows.
-const WRITES_MAX: usize = 6;
+const MAX_WRITES: usize = 6;
 
 /// The maximum number of keys to examine when looking for the clearest explanation.
-const KEYS_MAX: usize = 6;
+const MAX_KEYS: usize = 6;
 
 /// Returns one example of a violation for each non-linearizable key. The examples with the fewest events come first.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     // The checker reports every linearizability violation as `Flaw::Stale`.
-    let stale_reads = records
+    let violations = records
         .contradictions
         .iter()
         .filter(|contradiction| contradiction.flaw == Flaw::Stale);
-    let registers = stale_reads.take(KEYS_MAX);
+    let registers = violations.take(MAX_KEYS);
     let registers = registers.filter_map(|contradiction| Register::new(records, contradiction));
     let mut examples: Vec<Anomaly<'a>> = registers.map(|register| register.describe()).collect();
     examples.sort_by_key(|example| example.draft.events.len());
@@ -83,9 +83,9 @@ impl<'a> Register<'a> {
     fn new(records: &'a Records<'_>, contradiction: &'a Contradiction) -> Option<Register<'a>> {
         let (key, proof) = (contradiction.key.as_ref()?, &contradiction.operations[..]);
         // The proof ends with the completion of the invalid call.
-        let end = *proof.last()?;
+        let proof_end = *proof.last()?;
         let pairs = records.history.pairs();
-        let pairs = pairs.take_while(|(invocation, _)| invocation.index < end);
+        let pairs = pairs.take_while(|(invocation, _)| invocation.index < proof_end);
         let calls = pairs.filter_map(|(invocation, completion)| {
             let access = KeyAccess::from_operation(records, invocation, key)?;
             let has_failed = completion.is_some_and(|entry| entry.kind == Kind::Fail);
@@ -99,7 +99,7 @@ impl<'a> Register<'a> {
         });
         let mut other_calls: Vec<Call<'_>> = calls.collect();
         let mut calls = other_calls.iter();
-        let position = calls.position(|call| call.completion_index() == Some(end))?;
+        let position = calls.position(|call| call.completion_index() == Some(proof_end))?;
         let invalid_call = other_calls.remove(position);
         Some(Register {
             records,
@@ -145,7 +145,7 @@ impl<'a> Register<'a> {
         let calls = self.other_calls.iter().chain([invalid_call]).rev();
         let successful_writes =
             calls.filter(|call| call.ok_completion.and(call.access.written).is_some());
-        let cas_symptoms = successful_writes.take(WRITES_MAX).filter_map(|call| {
+        let cas_symptoms = successful_writes.take(MAX_WRITES).filter_map(|call| {
             Some(Symptom::CompareAndSet {
                 operation: call.invocation,
                 key: self.key,
@@ -238,11 +238,13 @@ impl<'a> Register<'a> {
             return None;
         }
         let newer_calls = self.other_calls.iter().filter(|call| {
-            let is_after = Some(call.invocation.index) > last_write_index;
-            let is_before = call
+            let is_after_last_write = Some(call.invocation.index) > last_write_index;
+            let is_before_invalid_call = call
                 .completion_index()
                 .is_some_and(|index| index < invalid_invocation.index);
-            is_after && is_before && call.value_after().is_some_and(|other| other != value)
+            is_after_last_write
+                && is_before_invalid_call
+                && call.value_after().is_some_and(|other| other != value)
         });
         // Prefer the operation that wrote the newest value. It is more informative than an operation that only read the
         // value.
@@ -282,7 +284,7 @@ impl<'a> Register<'a> {
                 .is_some_and(|index| self.proof.contains(&index))
         };
         let other_read = self.other_calls.iter().find(is_in_proof)?;
-        let are_reads = self
+        let both_are_reads = self
             .invalid_call
             .access
             .written
@@ -307,7 +309,7 @@ impl<'a> Register<'a> {
             node(other_read),
             other_value.words(),
         );
-        (are_reads && self.proof.len() == 2).then(|| Pattern {
+        (both_are_reads && self.proof.len() == 2).then(|| Pattern {
             claim: format!("{observation}, while {other_node} had value {other_value}"),
             earlier_writes: Vec::from_iter(writer),
             witness: Some(other_read),
@@ -322,7 +324,7 @@ impl<'a> Register<'a> {
         let other_calls = self.other_calls.iter();
         let writers = other_calls.filter(|call| call.access.written.is_some() && !call.has_failed);
         let mut earlier_writes: Vec<&Call<'_>> = writers.collect();
-        earlier_writes.drain(..earlier_writes.len().saturating_sub(WRITES_MAX));
+        earlier_writes.drain(..earlier_writes.len().saturating_sub(MAX_WRITES));
         Pattern {
             claim: self.describe_observation("had", "found"),
             earlier_writes,
@@ -361,15 +363,21 @@ pub(super) fn double_overwrite_claim(
     value: &Value,
     overwriters: &[&Operation],
 ) -> String {
-    let (key, old) = (key.words(), excerpt(value, None));
+    let (key, old_value) = (key.words(), excerpt(value, None));
     let is_same_node = overwriters
         .iter()
         .all(|op| records.node(op) == records.node(overwriters[0]));
     let phrase = |verb: &str| records.subject_and_verb(overwriters, [verb; 2]);
     let empty_clause = "which was empty for each of them";
-    match (old == "nothing", is_same_node) {
+    match (old_value == "nothing", is_same_node) {
         (true, _) => format!("{} key {key}, {empty_clause}", phrase("both set")),
-        (false, true) => format!("{} value {old} of key {key} twice", phrase("overwrote")),
-        (false, false) => format!("{} value {old} of key {key}", phrase("both overwrote")),
+        (false, true) => format!(
+            "{} value {old_value} of key {key} twice",
+            phrase("overwrote")
+        ),
+        (false, false) => format!(
+            "{} value {old_value} of key {key}",
+            phrase("both overwrote")
+        ),
     }
 }

@@ -16,12 +16,12 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let oversold = analysis.oversold().filter(|_| is_oversold)?;
     let (product, movements) = (&oversold.product, &oversold.movements);
     let mut draft = Draft::new(records);
-    let hidden_count = movements.len().saturating_sub(MOVEMENTS_MAX);
+    let omitted_count = movements.len().saturating_sub(MOVEMENTS_MAX);
     let (mut stock, mut sales) = (0, Vec::new());
     for (index, movement) in movements.iter().enumerate() {
         stock += movement.change;
         let operation = records.history.get(movement.operation);
-        let Some(operation) = operation.filter(|_| index >= hidden_count) else {
+        let Some(operation) = operation.filter(|_| index >= omitted_count) else {
             continue;
         };
         let stock_phrase = match stock {

@@ -8,12 +8,12 @@ use crate::explanation::records::{Records, amount};
 use crate::history::{Kind, Operation};
 
 /// An explanation lists the run's additions only if there are at most this many.
-const ADDS_MAX: usize = 4;
+const MAX_LISTED_ADDS: usize = 4;
 
 /// The maximum number of wrong final reads to describe. The caller then picks the read with the clearest cause.
-const READS_MAX: usize = 5;
+const MAX_WRONG_READS: usize = 5;
 
-/// Returns an `Anomaly` for each wrong final read, up to `READS_MAX` of them.
+/// Returns an `Anomaly` for each wrong final read, up to `MAX_WRONG_READS` of them.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
@@ -21,12 +21,12 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     analysis
         .errors
         .iter()
-        .take(READS_MAX)
-        .map(|wrong_read| build_example(records, analysis, wrong_read))
+        .take(MAX_WRONG_READS)
+        .map(|wrong_read| describe_wrong_read(records, analysis, wrong_read))
         .collect()
 }
 
-fn build_example<'a>(
+fn describe_wrong_read<'a>(
     records: &'a Records<'a>,
     analysis: &'a CounterAnalysis,
     wrong_read: &'a Operation,
@@ -34,18 +34,18 @@ fn build_example<'a>(
     let mut draft = Draft::new(records);
     let adds = records.history.pairs().map(|(operation, _)| operation);
     let adds: Vec<&Operation> = adds.filter(|operation| operation.f == "add").collect();
-    if adds.len() <= ADDS_MAX {
+    if adds.len() <= MAX_LISTED_ADDS {
         for add in adds {
             draft.add_operation(add, Tone::Plain);
         }
     }
-    let detail = first_impossible_read(records, wrong_read).map(|(read, limit)| {
+    let detail = first_impossible_read(records, wrong_read).map(|(read, violated_bound)| {
         draft.add_operation(read, Tone::Wrong);
         // The first verb is used if the subject is a node, and the second if it is a client.
         let reader_phrase = records.subject_and_verb(&[read], ["already returned", "had already read"]);
         let (value, read_secs) = (&read.value, read.time.as_secs_f64());
         format!(
-            "{reader_phrase} {value} at {read_secs:.3} s, when the additions so far could only reach {limit}"
+            "{reader_phrase} {value} at {read_secs:.3} s, when the additions so far could only reach {violated_bound}"
         )
     });
     // For contrast, find the last correct final read on a different node.
@@ -105,8 +105,8 @@ fn first_impossible_read<'a>(
             high += value.max(0);
         }
         let is_read = (&*op.f, op.kind) == ("read", Kind::Ok);
-        let limit = if value > high { high } else { low };
-        (is_read && !(low..=high).contains(&value)).then_some((op, limit))
+        let violated_bound = if value > high { high } else { low };
+        (is_read && !(low..=high).contains(&value)).then_some((op, violated_bound))
     })
 }
 
@@ -116,7 +116,7 @@ mod tests {
     use crate::workload::GCounter;
 
     #[test]
-    fn wrong_sum_without_a_known_cause_mentions_the_kill() {
+    fn headline_mentions_a_kill_if_no_other_cause_is_known() {
         let history = "
             0 invoke add 5
             0 ok add 5
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_sum_mentions_the_first_impossible_read() {
+    fn headline_mentions_the_first_impossible_read() {
         let history = "
             0 invoke add 5
             0 ok add 5

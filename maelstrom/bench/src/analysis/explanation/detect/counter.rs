@@ -20,7 +20,7 @@ use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageRow, role, scalars};
 
 /// A wrong read, and the additions of the run.
-struct WrongCount<'a> {
+struct WrongRead<'a> {
     records: &'a Records<'a>,
     read: &'a Operation,
     /// The name of the reading node.
@@ -41,33 +41,37 @@ pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<Caus
             && amount(add) != 0
             && completion.is_none_or(|completion| completion.kind != Kind::Fail)
     });
-    let wrong_count = WrongCount {
+    let wrong_read = WrongRead {
         records,
         read,
         node: records.node(read),
         error: amount(read) - analysis.certain,
         adds: adds.map(|(add, _)| add).collect(),
     };
-    let loss_fits_error = |add: &&&Operation| wrong_count.loss_fits_error(amount(add));
-    let any_loss_fits_error = wrong_count.adds.iter().any(|add| loss_fits_error(&add));
+    let loss_matches_error_sign =
+        |add: &&&Operation| wrong_read.loss_matches_error_sign(amount(add));
+    let any_loss_matches_error_sign = wrong_read
+        .adds
+        .iter()
+        .any(|add| loss_matches_error_sign(&add));
     vec![
-        service::detect_lost_update(records, |overwrite| wrong_count.loses_add(overwrite)),
-        wrong_count
+        service::detect_lost_update(records, |overwrite| wrong_read.undoes_add(overwrite)),
+        wrong_read
             .adds
             .iter()
-            .filter(loss_fits_error)
+            .filter(loss_matches_error_sign)
             .find_map(|add| service::detect_ignored_refusal(records, add)),
-        any_loss_fits_error
+        any_loss_matches_error_sign
             .then(|| service::detect_stale_read(records, read, None))
             .flatten(),
-        wrong_count.detect_overwrite_after_restart(),
-        wrong_count.detect_double_write(),
-        wrong_count.deltas_by_field().values().find_map(|deltas| {
-            wrong_count
+        wrong_read.detect_overwrite_after_restart(),
+        wrong_read.detect_double_write(),
+        wrong_read.deltas_by_field().values().find_map(|deltas| {
+            wrong_read
                 .detect_double_count(deltas)
-                .or_else(|| wrong_count.detect_dropped_additions(deltas))
+                .or_else(|| wrong_read.detect_dropped_additions(deltas))
         }),
-        wrong_count.detect_own_additions_only(),
+        wrong_read.detect_own_additions_only(),
     ]
 }
 
@@ -88,9 +92,9 @@ struct Delta {
     amount: i128,
 }
 
-impl WrongCount<'_> {
+impl WrongRead<'_> {
     /// Returns whether losing an addition of this amount would cause an error with the observed sign.
-    fn loss_fits_error(&self, amount: i128) -> bool {
+    fn loss_matches_error_sign(&self, amount: i128) -> bool {
         amount.signum() == -self.error.signum()
     }
 
@@ -107,28 +111,28 @@ impl WrongCount<'_> {
     ///
     /// A node may legitimately overwrite its own sum, so two writes from the same node must meet an extra condition.
     /// Each write must equal the value that the node read before it, plus a single addition.
-    fn loses_add(&self, overwrite: &Overwrite<'_>) -> bool {
+    fn undoes_add(&self, overwrite: &Overwrite<'_>) -> bool {
         let change = |read: Option<&Access>, write: &Access| {
             Some(numeric_value(write)? - numeric_value(read?)?)
         };
-        let is_add = |read: Option<&Access>, write: &Access| {
+        let is_single_add = |read: Option<&Access>, write: &Access| {
             self.adds.iter().any(|add| {
                 change(read, write) == Some(amount(add)) && write.belongs_to(self.records, add)
             })
         };
-        let fits_error = match change(overwrite.base_read, overwrite.lost_write) {
-            Some(lost_amount) => self.loss_fits_error(lost_amount),
+        let matches_error_sign = match change(overwrite.base_read, overwrite.lost_write) {
+            Some(lost_amount) => self.loss_matches_error_sign(lost_amount),
             None => self
                 .adds
                 .iter()
-                .any(|add| self.loss_fits_error(amount(add))),
+                .any(|add| self.loss_matches_error_sign(amount(add))),
         };
-        fits_error
+        matches_error_sign
             && self.may_hold_count(overwrite.lost_write)
             && self.may_hold_count(overwrite.write)
             && (overwrite.lost_write.node != overwrite.write.node
-                || is_add(overwrite.base_read, overwrite.lost_write)
-                    && is_add(Some(overwrite.read), overwrite.write))
+                || is_single_add(overwrite.base_read, overwrite.lost_write)
+                    && is_single_add(Some(overwrite.read), overwrite.write))
     }
 
     /// Returns whether the written value could be a count. Some writes store no count: a node may write a random value
@@ -190,7 +194,8 @@ impl WrongCount<'_> {
                     .entry((write.node, change))
                     .or_default();
                 if let Some(&first) = earlier_writes.last().filter(|_| {
-                    earlier_writes.len() >= matching_adds.count() && self.loss_fits_error(-change)
+                    earlier_writes.len() >= matching_adds.count()
+                        && self.loss_matches_error_sign(-change)
                 }) {
                     cause.get_or_insert(Cause::StoredTwice {
                         add,
@@ -257,7 +262,7 @@ impl WrongCount<'_> {
 
     /// Returns whether the wrong read equals `own_sum` plus all deltas that had arrived. A delta that the network
     /// duplicated counts twice.
-    fn counts_every_copy(&self, deltas: &[Delta]) -> bool {
+    fn read_includes_every_copy(&self, deltas: &[Delta]) -> bool {
         let received_amounts = deltas.iter().map(|delta| {
             let message = &self.records.table.rows[delta.row];
             let copies =
@@ -281,13 +286,13 @@ impl WrongCount<'_> {
             .iter()
             .filter(|delta| self.has_arrived(delta))
             .collect();
-        if !self.counts_every_copy(deltas) {
+        if !self.read_includes_every_copy(deltas) {
             return None;
         }
         let mut candidates = arrived_deltas
             .iter()
             .enumerate()
-            .filter(|(_, delta)| self.loss_fits_error(-delta.amount));
+            .filter(|(_, delta)| self.loss_matches_error_sign(-delta.amount));
         candidates.find_map(|(position, delta)| {
             let message = &table.rows[delta.row];
             let (amount, second) = (delta.amount, delta.row);
@@ -312,10 +317,10 @@ impl WrongCount<'_> {
                 .collect();
             let unacknowledged_copy = copies.iter().rfind(|&&row| {
                 let first = &table.rows[row];
-                let is_dropped = first
+                let is_ack_dropped = first
                     .answer
                     .is_some_and(|answer| table.rows[answer].received_us.is_none());
-                is_dropped && table.data(first) == table.data(message)
+                is_ack_dropped && table.data(first) == table.data(message)
             });
             let first = *unacknowledged_copy.or(copies.last().filter(|_| add_count > 0))?;
             (copies.len() >= add_count).then_some(Cause::CountedTwice {
@@ -333,15 +338,17 @@ impl WrongCount<'_> {
         let dropped_sum: i128 = dropped_deltas.clone().map(|delta| delta.amount).sum();
         let example = dropped_deltas
             .clone()
-            .find(|delta| self.loss_fits_error(delta.amount))?;
+            .find(|delta| self.loss_matches_error_sign(delta.amount))?;
         // With retries, the same addition can be dropped several times, so the dropped amounts may exceed the deficit.
         let deficit = total - amount(self.read);
         let explains_deficit = dropped_sum == deficit
             || (dropped_sum.signum() == deficit.signum() && dropped_sum.abs() > deficit.abs());
-        (self.counts_every_copy(deltas) && explains_deficit).then(|| Cause::AdditionsDropped {
-            amount: example.amount,
-            message: example.row,
-            count: dropped_deltas.count(),
+        (self.read_includes_every_copy(deltas) && explains_deficit).then(|| {
+            Cause::AdditionsDropped {
+                amount: example.amount,
+                message: example.row,
+                count: dropped_deltas.count(),
+            }
         })
     }
 

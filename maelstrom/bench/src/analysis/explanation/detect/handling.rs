@@ -74,9 +74,10 @@ pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<E
         request = next;
     }
     let message = &table.rows[request];
+    let [_, receiver] = table.ends(message);
     Some(Execution {
         operation: operation.index,
-        node: table.ends(message)[1].to_owned(),
+        node: receiver.to_owned(),
         hops,
         arrived_at: to_history_time(message.received_us?),
         replied_at: to_history_time(table.rows[message.answer?].sent_us),
@@ -90,12 +91,14 @@ fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
     let (request_values, reply_values) = (scalars(table, request), scalars(table, reply_row));
     let kind = table.rows[request].kind;
     let copies = rows_sent_while_handling(table, request, reply_row).filter(|&row| {
-        let (message, data) = (&table.rows[row], scalars(table, row));
+        let (message, values) = (&table.rows[row], scalars(table, row));
+        let [_, receiver] = table.ends(message);
         // A copy either has the request's message type, or names that type in its body.
-        let has_type = message.kind == kind || data.contains(&table.kinds[kind].as_str().into());
-        has_type
-            && role(table.ends(message)[1]) == EndpointRole::Node
-            && request_values.iter().all(|value| data.contains(value))
+        let has_request_type =
+            message.kind == kind || values.contains(&table.kinds[kind].as_str().into());
+        has_request_type
+            && role(receiver) == EndpointRole::Node
+            && request_values.iter().all(|value| values.contains(value))
     });
     let copies: Vec<Row> = copies.collect();
     // Sending the request to several nodes is replication, not forwarding.
@@ -105,11 +108,11 @@ fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
     }
     copies.into_iter().find(|&row| {
         table.rows[row].answer.is_some_and(|reply| {
-            let data = scalars(table, reply);
+            let values = scalars(table, reply);
             let arrived_before_reply = table.rows[reply]
                 .received_us
                 .is_some_and(|at_us| at_us <= table.rows[reply_row].sent_us);
-            arrived_before_reply && reply_values.iter().all(|value| data.contains(value))
+            arrived_before_reply && reply_values.iter().all(|value| values.contains(value))
         })
     })
 }

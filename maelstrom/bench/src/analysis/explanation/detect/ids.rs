@@ -12,7 +12,7 @@ use crate::history::{Kind, Operation};
 
 /// Timestamp IDs keep pace with the clock, so the offset between an ID and the time of its reply is nearly constant.
 /// The offset may vary by a fraction of the run's duration, and this number is the denominator of that fraction.
-const CLOCK_PRECISION: i128 = 8;
+const OFFSET_TOLERANCE_DENOMINATOR: i128 = 8;
 
 /// The years 2001 to 2100, in nanoseconds since the Unix epoch. IDs count as timestamps only if they lie in this range.
 /// This rules out a counter that keeps pace with the clock only because requests arrive at a steady rate.
@@ -53,7 +53,7 @@ pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
     let (_, unit) = UNITS.into_iter().find(|(unit_nanos, _)| {
         let clock_offsets = || ids.iter().map(|(id, at_nanos)| id * unit_nanos - at_nanos);
         let spread = clock_offsets().max().unwrap_or(0) - clock_offsets().min().unwrap_or(0);
-        spread * CLOCK_PRECISION < run_nanos
+        spread * OFFSET_TOLERANCE_DENOMINATOR < run_nanos
             && PLAUSIBLE_TIMESTAMPS.contains(&(ids[0].0 * unit_nanos))
     })?;
     Some(Cause::TimestampIds { unit })

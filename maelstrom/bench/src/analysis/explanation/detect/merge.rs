@@ -24,7 +24,7 @@ const FORMATS_MAX: usize = 12;
 
 /// The sum in a message is compared with this many of the sender's most recent states. The latest state alone is not
 /// enough, because the sender's sum may change before Eddy records the message as sent.
-const SEARCHED_STATES_MAX: usize = 4;
+const RECENT_STATES_MAX: usize = 4;
 
 /// A *mismatch* is a message whose sum matches none of the sender's recent states. A format is accepted only if fewer
 /// than 1 in this many messages are mismatches.
@@ -37,11 +37,11 @@ pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
     let mut merges: Vec<Merge> = Vec::new();
     for format in trace.candidate_formats() {
         for rule in [MergeRule::Max, MergeRule::Add, MergeRule::Replace] {
-            for keeps_own_entry in [false, true] {
-                // With `keeps_own_entry`, a node never lets a message change the count of its own additions. That
+            for protects_own_count in [false, true] {
+                // With `protects_own_count`, a node never lets a message change the count of its own additions. That
                 // option makes sense only for formats with one count per node.
-                if !keeps_own_entry || format.is_per_node {
-                    merges.extend(replay_with_rule(&trace, &format, rule, keeps_own_entry));
+                if !protects_own_count || format.is_per_node {
+                    merges.extend(replay_with_rule(&trace, &format, rule, protects_own_count));
                 }
             }
         }
@@ -76,7 +76,7 @@ impl MergeRule {
 
 /// An event that the replay processes: a client's addition, or the sending or receipt of a message between nodes.
 #[derive(Clone, Copy)]
-enum CountEvent {
+enum CounterEvent {
     Added(i128),
     Sent,
     Received,
@@ -94,7 +94,7 @@ struct Read {
 struct CounterTrace<'a> {
     table: &'a MessageTable,
     /// The events, in chronological order. Each has its time in microseconds, its row in `table`, and its kind.
-    events: Vec<(i64, usize, CountEvent)>,
+    events: Vec<(i64, usize, CounterEvent)>,
     reads: Vec<Read>,
     /// For each node, the `add` operations that it received and their deltas, in order of arrival.
     adds: BTreeMap<usize, Vec<(&'a Operation, i128)>>,
@@ -141,7 +141,7 @@ impl<'a> CounterTrace<'a> {
         for (at_us, request, add, delta) in adds {
             trace
                 .events
-                .push((at_us, request, CountEvent::Added(delta)));
+                .push((at_us, request, CounterEvent::Added(delta)));
             let node = table.rows[request].dest;
             trace.adds.entry(node).or_default().push((add, delta));
         }
@@ -150,10 +150,10 @@ impl<'a> CounterTrace<'a> {
                 trace.bodies.insert(row_index, table.data(row));
                 trace
                     .events
-                    .push((row.sent_us, row_index, CountEvent::Sent));
+                    .push((row.sent_us, row_index, CounterEvent::Sent));
                 let receive_event = row
                     .received_us
-                    .map(|at_us| (at_us, row_index, CountEvent::Received));
+                    .map(|at_us| (at_us, row_index, CounterEvent::Received));
                 trace.events.extend(receive_event);
             }
         }
@@ -193,14 +193,14 @@ struct State {
     included: IncludedAdds,
 }
 
-/// Replays a run under the assumption that nodes merge by `rule`. With `keeps_own_entry`, a node never lets a message
-/// change the count of its own additions. Returns the first wrong merge, or `None` if there is none or if the rule does
-/// not explain every read.
+/// Replays a run under the assumption that nodes merge by `rule`. With `protects_own_count`, a node never lets a
+/// message change the count of its own additions. Returns the first wrong merge. Returns `None` if all merges are
+/// correct, or if the rule fails to explain some read.
 fn replay_with_rule(
     trace: &CounterTrace<'_>,
     format: &Format,
     rule: MergeRule,
-    keeps_own_entry: bool,
+    protects_own_count: bool,
 ) -> Option<Merge> {
     let table = trace.table;
     // `states` holds each node's states in chronological order. `in_flight` maps the row of each undelivered message to
@@ -215,7 +215,7 @@ fn replay_with_rule(
         let last_state = states.get(&message.dest).and_then(|states| states.last());
         let mut state = last_state.cloned().unwrap_or_default();
         match (event, counts) {
-            (CountEvent::Added(delta), _) => {
+            (CounterEvent::Added(delta), _) => {
                 // A count is keyed by `(is_decrement, node name)`. The name is empty if there is only a single count.
                 let name = Some(&table.endpoints[message.dest]).filter(|_| format.is_per_node);
                 let is_decrement = delta < 0 && format.has_decrements();
@@ -224,9 +224,9 @@ fn replay_with_rule(
                 *count += if is_decrement { -delta } else { delta };
                 *state.included.entry(message.dest).or_default() += 1;
             }
-            (CountEvent::Sent, Some(Some(counts))) => {
+            (CounterEvent::Sent, Some(Some(counts))) => {
                 let states = states.get(&message.src).map_or(&[][..], Vec::as_slice);
-                let mut recent_states = states.iter().rev().take(SEARCHED_STATES_MAX);
+                let mut recent_states = states.iter().rev().take(RECENT_STATES_MAX);
                 match recent_states.find(|state| sum(&state.counts) == sum(&counts)) {
                     Some(state) => drop(in_flight.insert(row, state.included.clone())),
                     None => mismatch_count += 1,
@@ -234,12 +234,12 @@ fn replay_with_rule(
                 message_count += 1;
                 continue;
             }
-            (CountEvent::Received, Some(Some(counts))) => {
+            (CounterEvent::Received, Some(Some(counts))) => {
                 let (before, received) = (sum(&state.counts), sum(&counts));
                 let receiver_name = &table.endpoints[message.dest];
                 let counts = counts.into_iter();
                 for (key, count) in
-                    counts.filter(|(key, _)| !keeps_own_entry || key.1 != *receiver_name)
+                    counts.filter(|(key, _)| !protects_own_count || key.1 != *receiver_name)
                 {
                     let own_count = state.counts.entry(key).or_default();
                     *own_count = rule.merge(*own_count, count);
@@ -278,15 +278,15 @@ fn replay_with_rule(
         let states = states.get(&read.node).map_or(&[][..], Vec::as_slice);
         // If a message and the read arrived at the same time, the node may have handled the read first. So start with
         // the last state that began strictly before the read arrived.
-        let first = states.partition_point(|state| state.since_us < read.arrived_us);
+        let start = states.partition_point(|state| state.since_us < read.arrived_us);
         let end = states.partition_point(|state| state.since_us <= read.replied_us);
-        let mut values = states[first.saturating_sub(1)..end].iter();
-        values.any(|state| sum(&state.counts) == read.value) || first == 0 && read.value == 0
+        let mut values = states[start.saturating_sub(1)..end].iter();
+        values.any(|state| sum(&state.counts) == read.value) || start == 0 && read.value == 0
     };
     // Reject this format if the messages carry individual additions (deltas) rather than sums. Such messages cause many
     // mismatches, because only a node's first delta equals its sum.
-    let are_sums = mismatch_count * MESSAGES_PER_MISMATCH < message_count;
-    wrong_merge.filter(|_| are_sums && trace.reads.iter().all(is_explained))
+    let messages_carry_sums = mismatch_count * MESSAGES_PER_MISMATCH < message_count;
+    wrong_merge.filter(|_| messages_carry_sums && trace.reads.iter().all(is_explained))
 }
 
 #[cfg(test)]
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn merge_is_not_blamed_unless_the_reads_confirm_it() {
+    fn merge_is_not_blamed_if_no_rule_explains_the_read() {
         for (message, read) in [(r#""sum":3"#, 5), (r#""counts":{"n0":3}"#, 4)] {
             let headline = headline(message, read);
             assert!(!headline.contains("received"), "{headline}");

@@ -13,10 +13,10 @@ use crate::explanation::records::Records;
 
 /// Polls must skip at least this many distinct messages before the detector concludes that they always skip the
 /// requested offset. A single missing message may simply have been lost.
-const SKIPPED_MIN: usize = 2;
+const MIN_SKIPPED_MESSAGES: usize = 2;
 
 /// The maximum number of keys whose polls are compared. Each key requires a pass over the history.
-const KEYS_MAX: usize = 10;
+const MAX_KEYS: usize = 10;
 
 /// Runs the detectors on the polls of `key`. Returns one element per detector, which is `None` if that detector found
 /// no cause. `proof` holds the history indices of the operations that prove the anomaly.
@@ -26,8 +26,8 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
     let (sends, polls): (Vec<&LogView<'_>>, Vec<&LogView<'_>>) =
         views.iter().partition(|view| view.is_send);
     let starts = poll_starts(records, key, &views);
-    let wrong_polls = starts.iter().filter(|poll| proof.contains(&poll.operation));
-    let single_poll_cause = wrong_polls.rev().find_map(|start| {
+    let starts_in_proof = starts.iter().filter(|poll| proof.contains(&poll.operation));
+    let single_poll_cause = starts_in_proof.rev().find_map(|start| {
         let poll = start.clone();
         if poll.first < poll.requested {
             return Some(Cause::PollFromWrongOffset { poll });
@@ -86,12 +86,12 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
         .collect()
 }
 
-/// Detects that polls always skip the message at the requested offset. This examines the polls of other keys as well as
-/// those of `key`.
+/// Detects a bug in which every poll skips the message at the requested offset. The detector examines the polls of
+/// other keys as well as those of `key`.
 fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
     let other_keys = keys(records).into_iter().filter(|other| *other != key);
     // Consider a poll only if some message was sent at the offset that the poll requested.
-    let starts_at_existing_offsets = |key: &Value| {
+    let polls_of_existing_offsets = |key: &Value| {
         let views = LogView::all_for_key(records, key);
         let mut starts = poll_starts(records, key, &views);
         starts.retain(|poll| {
@@ -104,14 +104,14 @@ fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option
     let polls: Vec<PollStart> = [key]
         .into_iter()
         .chain(other_keys)
-        .take(KEYS_MAX)
-        .flat_map(starts_at_existing_offsets)
+        .take(MAX_KEYS)
+        .flat_map(polls_of_existing_offsets)
         .collect();
-    let skipped_offsets: BTreeSet<(&Value, i64)> = polls
+    let requested_offsets: BTreeSet<(&Value, i64)> = polls
         .iter()
         .map(|poll| (&poll.key, poll.requested))
         .collect();
-    let always_skips = skipped_offsets.len() >= SKIPPED_MIN
+    let always_skips = requested_offsets.len() >= MIN_SKIPPED_MESSAGES
         && polls.iter().all(|poll| poll.first > poll.requested);
     let poll = polls
         .first()
@@ -128,10 +128,11 @@ fn detect_out_of_order_poll(polls: &[&LogView<'_>], proof: &[usize]) -> Option<C
     let poll = polls
         .iter()
         .find(|poll| proof.contains(&poll.operation.index) && !offsets(poll).is_sorted())?;
-    let all_polls = |has_order: fn(&LogView<'_>) -> bool| polls.iter().all(|poll| has_order(poll));
-    let order = if all_polls(|poll| offsets(poll).is_sorted_by(|a, b| a > b)) {
+    let all_polls_satisfy =
+        |has_order: fn(&LogView<'_>) -> bool| polls.iter().all(|poll| has_order(poll));
+    let order = if all_polls_satisfy(|poll| offsets(poll).is_sorted_by(|a, b| a > b)) {
         PollOrder::Descending
-    } else if all_polls(|poll| offsets(poll).map(|offset| offset.to_string()).is_sorted()) {
+    } else if all_polls_satisfy(|poll| offsets(poll).map(|offset| offset.to_string()).is_sorted()) {
         PollOrder::AsStrings
     } else {
         PollOrder::Other
@@ -142,10 +143,11 @@ fn detect_out_of_order_poll(polls: &[&LogView<'_>], proof: &[usize]) -> Option<C
     })
 }
 
-/// Detects a poll that skipped a message whose send was still in flight.
+/// Detects a poll that skipped an in-flight message. A message is *in flight* if its send has not completed when the
+/// poll begins.
 ///
-/// Returns `None` if any poll also skipped a message whose send had already completed. In that case a different bug is
-/// skipping messages, and it may have hit the in-flight message by chance.
+/// Returns `None` if any poll also skipped a message that was not in flight. In that case a different bug is skipping
+/// messages, and it may have hit the in-flight message by chance.
 fn detect_skipped_in_flight_send(
     records: &Records<'_>,
     sends: &[&LogView<'_>],

@@ -25,32 +25,33 @@ pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Ve
         detect_kill(records, operations),
         detect_no_messages(records, operations),
     ];
-    let writer = last_hop(records, missed_write.first);
-    let Some((writer, execution)) = writer.zip(local_execution(records, missed_write.second))
+    let write_execution = last_hop(records, missed_write.first);
+    let Some((write_execution, execution)) =
+        write_execution.zip(local_execution(records, missed_write.second))
     else {
         return causes;
     };
     causes.push(detect_update_in_transit(
         records,
         missed_write,
-        &writer,
+        &write_execution,
         &execution,
     ));
-    if writer.node != execution.node {
+    if write_execution.node != execution.node {
         let mut faults = records.faults.iter();
         let partition = faults.position(|fault| {
-            fault.separates(&writer.node, &execution.node)
-                && fault.from <= writer.arrived_at
+            fault.separates(&write_execution.node, &execution.node)
+                && fault.from <= write_execution.arrived_at
                 && execution.replied_at <= fault.to
         });
         causes.push(partition.map(|partition| Cause::IsolatedAnswer {
             partition,
             execution: execution.clone(),
-            writer: writer.node,
+            writer: write_execution.node,
         }));
         causes.push(Some(Cause::LocalAnswer { execution }));
-    } else if writer.arrived_at < execution.replied_at
-        && execution.arrived_at < writer.replied_at
+    } else if write_execution.arrived_at < execution.replied_at
+        && execution.arrived_at < write_execution.replied_at
         && missed_write.old.is_none()
     {
         causes.push(Some(Cause::Interleaved {
@@ -69,8 +70,8 @@ pub(super) fn unpolled_message_causes(
     let operations = [missed_write.first, missed_write.second];
     let executions =
         last_hop(records, missed_write.first).zip(local_execution(records, missed_write.second));
-    let update_cause = executions.and_then(|(writer, execution)| {
-        detect_update_in_transit(records, missed_write, &writer, &execution)
+    let update_cause = executions.and_then(|(write_execution, execution)| {
+        detect_update_in_transit(records, missed_write, &write_execution, &execution)
     });
     let dropped_update = update_cause.filter(|cause| {
         matches!(cause, Cause::MissedUpdate { message, .. } if records.table.rows[*message].received_us.is_none())
@@ -142,12 +143,12 @@ fn detect_no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -
 /// Detects one of two causes: the message that carried the new value was late or dropped, or a later message restored
 /// the old value.
 ///
-/// `writer` says where and when the write was executed. `execution` says where and when the operation that missed the
-/// write was executed.
+/// `write_execution` says where and when the write was executed. `execution` says where and when the operation that
+/// missed the write was executed.
 fn detect_update_in_transit(
     records: &Records<'_>,
     missed_write: MissedWrite<'_>,
-    writer: &Execution,
+    write_execution: &Execution,
     execution: &Execution,
 ) -> Option<Cause> {
     let MissedWrite { key, old, new, .. } = missed_write;
@@ -171,9 +172,9 @@ fn detect_update_in_transit(
     let arrival_time = |row: &Row| table.rows[*row].received_us.map(to_history_time);
     let updates = rows_with_new_value
         .iter()
-        .filter(|&&row| to_history_time(table.rows[row].sent_us) >= writer.arrived_at);
-    let new_value_since = if writer.node == execution.node {
-        Some(writer.replied_at)
+        .filter(|&&row| to_history_time(table.rows[row].sent_us) >= write_execution.arrived_at);
+    let new_value_arrived_at = if write_execution.node == execution.node {
+        Some(write_execution.replied_at)
     } else {
         updates
             .clone()
@@ -182,7 +183,7 @@ fn detect_update_in_transit(
             .filter(|at| *at < execution.replied_at)
     };
     let key = key.clone();
-    let Some(updated_at) = new_value_since else {
+    let Some(updated_at) = new_value_arrived_at else {
         let message = *updates.into_iter().next()?;
         return Some(Cause::MissedUpdate {
             message,
@@ -227,15 +228,17 @@ pub(super) fn detect_crossed_updates(
             (spread_y.received.get(&node)?, y),
         ])
     };
-    let (first, second) = (receipts(&nodes[0])?, receipts(&nodes[1])?);
-    let messages = first
+    let (first_receipts, second_receipts) = (receipts(&nodes[0])?, receipts(&nodes[1])?);
+    let messages = first_receipts
         .iter()
-        .chain(&second)
+        .chain(&second_receipts)
         .filter_map(|(receipt, element)| Some((receipt.row?, (*element).clone())));
-    (first[0] < first[1] && second[1] < second[0]).then(|| Cause::CrossedUpdates {
-        key: key.clone(),
-        elements: [x.clone(), y.clone()],
-        messages: messages.collect(),
-        nodes,
+    (first_receipts[0] < first_receipts[1] && second_receipts[1] < second_receipts[0]).then(|| {
+        Cause::CrossedUpdates {
+            key: key.clone(),
+            elements: [x.clone(), y.clone()],
+            messages: messages.collect(),
+            nodes,
+        }
     })
 }

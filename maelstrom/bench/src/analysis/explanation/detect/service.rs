@@ -78,9 +78,9 @@ pub(super) fn detect_lost_update(
     let overwrites = records.accesses().iter().flat_map(|accesses| {
         (0..accesses.len()).filter_map(|index| {
             let (earlier_accesses, write) = (&accesses[..index], &accesses[index]);
-            let is_blind = table.kinds[table.rows[write.request].kind] == "write";
-            let lost_write =
-                is_blind.then(|| earlier_accesses.iter().rfind(|access| !access.is_read))??;
+            let is_unconditional = table.kinds[table.rows[write.request].kind] == "write";
+            let lost_write = is_unconditional
+                .then(|| earlier_accesses.iter().rfind(|access| !access.is_read))??;
             let read = read_before(table, earlier_accesses, write)?;
             let base_read = read_before(table, earlier_accesses, lost_write);
             // This is `Some` if the two writes were based on separate reads that returned the same value.
@@ -148,9 +148,9 @@ pub(super) fn detect_unchecked_write(
     let (previous_write, write) = matching_pairs
         .next()
         .filter(|(previous_write, _)| previous_write.value != from)?;
-    let is_plain =
+    let is_unconditional =
         matching_pairs.next().is_none() && table.kinds[table.rows[write.request].kind] == "write";
-    is_plain.then(|| Cause::UncheckedWrite {
+    is_unconditional.then(|| Cause::UncheckedWrite {
         previous_write: previous_write.request,
         write: write.request,
         expected: arguments[1].clone(),
@@ -168,16 +168,16 @@ pub(super) fn detect_ignored_refusal(
         .ok_completion(operation)
         .filter(|completion| completion.f != "read")
         .and(records.request_row(operation))?;
-    let (node, end) = (table.rows[request].dest, table.rows[request].answer?);
+    let (node, client_reply) = (table.rows[request].dest, table.rows[request].answer?);
     let has_kind = |row: &MessageRow, kinds: &[&str]| kinds.contains(&&*table.kinds[row.kind]);
     let mut refusal = None;
-    for row in table.rows[request..end]
+    for row in table.rows[request..client_reply]
         .iter()
         .filter(|row| row.src == node)
     {
         match role(table.ends(row)[1]) {
             EndpointRole::Service if has_kind(row, &["cas", "write"]) => {
-                let reply = row.answer.filter(|reply| *reply < end)?;
+                let reply = row.answer.filter(|reply| *reply < client_reply)?;
                 refusal = Some(has_kind(&table.rows[reply], &["error"]).then_some(reply)?);
             }
             EndpointRole::Node if refusal.is_some() => return None,
@@ -202,18 +202,18 @@ pub(super) fn detect_stale_read(
         let last = accesses
             .iter()
             .rposition(|access| access.belongs_to(records, operation))?;
-        let (read, newer) = (
+        let (read, latest_write) = (
             &accesses[last],
             accesses[..last].iter().rfind(|access| !access.is_read)?,
         );
         let affects_element = element.iter().all(|element| {
             let has_element =
                 |access: &Access| scalars(&access.value).any(|value| value == element);
-            has_element(newer) && !has_element(read)
+            has_element(latest_write) && !has_element(read)
         });
-        (read.is_read && newer.value != read.value && affects_element).then_some(
+        (read.is_read && latest_write.value != read.value && affects_element).then_some(
             Cause::StaleServiceRead {
-                newer: newer.request,
+                newer: latest_write.request,
                 read: read.request,
             },
         )

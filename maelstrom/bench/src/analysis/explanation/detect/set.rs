@@ -102,13 +102,15 @@ fn find_cause_after_arrival(
         .iter()
         .filter(|set_read| set_read.node == node)
         .collect();
-    let last_seen_at = node_reads
+    let last_read_with_element_at = node_reads
         .iter()
         .find(|set_read| set_read.has_element && set_read.read.time < read_at)
         .map(|set_read| set_read.read.time);
     // The node certainly had the element at `last_held_at`: the time when the element arrived or was last read,
     // whichever is later. A kill can be the cause only if it happened between that time and the next read.
-    let last_held_at = last_seen_at.unwrap_or(received_at).max(received_at);
+    let last_held_at = last_read_with_element_at
+        .unwrap_or(received_at)
+        .max(received_at);
     let next_read = node_reads
         .iter()
         .rfind(|set_read| records.pair(set_read.read).0.time > last_held_at);
@@ -128,7 +130,7 @@ fn find_cause_after_arrival(
         None => Cause::Discarded {
             path,
             received_at,
-            was_read: last_seen_at.is_some(),
+            was_read: last_read_with_element_at.is_some(),
         },
     }
 }

@@ -64,21 +64,26 @@ pub(super) fn render_counted_twice(
     second: Row,
 ) -> String {
     let table = draft.records.table;
-    let ([from, to], value) = (table.ends(&table.rows[first]), amount.to_string());
+    let ([from, to], amount_text) = (table.ends(&table.rows[first]), amount.to_string());
     if first == second {
         let event = draft.add_delivery(
             &table.rows[first],
             Tone::Wrong,
-            &format!("{value} twice"),
-            &value,
+            &format!("{amount_text} twice"),
+            &amount_text,
         );
         draft.append_to_event(event, ", and the network duplicated the message");
         return format!(
             "the network duplicated an addition of {amount} from {from}, and {to} counted both copies"
         );
     }
-    draft.add_delivery(&table.rows[first], Tone::Established, &value, &value);
-    let retry_label = format!("{value} again");
+    draft.add_delivery(
+        &table.rows[first],
+        Tone::Established,
+        &amount_text,
+        &amount_text,
+    );
+    let retry_label = format!("{amount_text} again");
     draft.add_delivery(&table.rows[second], Tone::Wrong, &retry_label, &retry_label);
     let reply = table.rows[first].answer.map(|row| &table.rows[row]);
     let Some(dropped_reply) = reply.filter(|reply| reply.received_us.is_none()) else {
@@ -97,20 +102,20 @@ pub(super) fn render_dropped_additions(
     draft: &mut Draft<'_>,
     amount: i128,
     message: Row,
-    count: usize,
+    dropped_count: usize,
 ) -> String {
     let table = draft.records.table;
-    let (message, value) = (&table.rows[message], amount.to_string());
-    draft.add_delivery(message, Tone::Wrong, &value, &value);
+    let (message, amount_text) = (&table.rows[message], amount.to_string());
+    draft.add_delivery(message, Tone::Wrong, &amount_text, &amount_text);
     draft.add_fault_that_dropped(message);
     let [from, to] = table.ends(message);
     let text = format!(
         "{from} sent {to} an addition of {amount}, and {}",
         table.fate(message)
     );
-    match count {
+    match dropped_count {
         1 => text,
-        _ => format!("{text}; {to} counts only what arrived, and {count} messages did not"),
+        _ => format!("{text}; {to} counts only what arrived, and {dropped_count} messages did not"),
     }
 }
 

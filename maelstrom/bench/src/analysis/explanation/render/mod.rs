@@ -127,7 +127,12 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             let tone = message
                 .received_us
                 .map_or(Tone::Wrong, |_| Tone::Established);
-            draft.add_delivery(message, tone, &value.words(), &describe_entry(key, value));
+            draft.add_delivery(
+                message,
+                tone,
+                &value.words(),
+                &describe_value_for_key(key, value),
+            );
             let (reply_clause, [from, _]) =
                 (render_local_reply(draft, execution), table.ends(message));
             if let Some(at) = message.received_us {
@@ -154,7 +159,7 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
                 message,
                 Tone::Past,
                 &value.words(),
-                &describe_entry(key, value),
+                &describe_value_for_key(key, value),
             );
             let [from, to] = table.ends(message);
             format!("a message from {from} had restored value {value} on {to}")
@@ -170,7 +175,7 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
                     &table.rows[*row],
                     Tone::Past,
                     &element.words(),
-                    &describe_entry(key, element),
+                    &describe_value_for_key(key, element),
                 );
             }
             format!(
@@ -249,7 +254,7 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
     }
 }
 
-fn describe_entry(key: &Value, value: &Value) -> String {
+fn describe_value_for_key(key: &Value, value: &Value) -> String {
     format!("value {value} for key {}", key.words())
 }
 

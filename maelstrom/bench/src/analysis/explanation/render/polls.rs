@@ -17,17 +17,17 @@ pub(super) fn render_poll_start(draft: &mut Draft<'_>, poll: &PollStart) -> Stri
         PollStart {
             key,
             requested,
-            first,
+            first: first_returned,
             ..
         },
     ) = (records.node(operation), poll);
-    if let Some(request) = records.request_row(operation) {
+    if let Some(request_row) = records.request_row(operation) {
         let text = format!(
             "{} asked {node} for key {} from offset {requested}.",
             records.client(operation),
             key.words()
         );
-        let message = &records.table.rows[request];
+        let message = &records.table.rows[request_row];
         draft.add_event(
             to_history_time(message.sent_us),
             &node,
@@ -35,12 +35,16 @@ pub(super) fn render_poll_start(draft: &mut Draft<'_>, poll: &PollStart) -> Stri
             Record::Message(message.id),
         );
     }
-    format!("{node} answered a poll from offset {requested} starting at offset {first}")
+    format!("{node} answered a poll from offset {requested} starting at offset {first_returned}")
 }
 
 /// Describes a poll whose messages were not in ascending order of offset.
-pub(super) fn render_out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> String {
-    let node = draft.records.node(draft.records.operation(poll));
+pub(super) fn render_out_of_order(
+    draft: &Draft<'_>,
+    poll_index: usize,
+    order: PollOrder,
+) -> String {
+    let node = draft.records.node(draft.records.operation(poll_index));
     let order = match order {
         PollOrder::Descending => "in descending order of their offsets",
         PollOrder::AsStrings => "with their offsets sorted as strings, so that 10 comes before 2",
@@ -52,11 +56,11 @@ pub(super) fn render_out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrd
 /// Describes a poll that skipped `offset` while the send with that offset was still in progress.
 pub(super) fn render_skipped_in_flight_send(
     draft: &mut Draft<'_>,
-    send: usize,
+    send_index: usize,
     offset: i64,
 ) -> String {
     // The tone selects how the diagram draws the send. `Established` marks a fact that the anomaly contradicts.
-    draft.add_operation_by_index(send, Tone::Established);
-    let node = draft.records.node(draft.records.operation(send));
+    draft.add_operation_by_index(send_index, Tone::Established);
+    let node = draft.records.node(draft.records.operation(send_index));
     format!("the poll skipped offset {offset} while its send on {node} was still in progress")
 }

@@ -79,8 +79,8 @@ pub(super) fn render_lost_update(
     [read, lost_write, write]: [Row; 3],
 ) -> String {
     let rows = &draft.records.table.rows;
-    let was_stale = rows[lost_write].received_us < rows[read].received_us;
-    let have_read_same_value = same_read
+    let is_read_stale = rows[lost_write].received_us < rows[read].received_us;
+    let both_read_same_value = same_read
         .map(|row| add_access(draft, row, Tone::Past))
         .is_some();
     let read = add_access(draft, read, Tone::Past);
@@ -88,24 +88,30 @@ pub(super) fn render_lost_update(
         add_access(draft, lost_write, Tone::Established),
         add_access(draft, write, Tone::Wrong),
     );
-    let (a, b, service, old) = (
+    let (first_writer, second_writer, service, old) = (
         lost_write.node,
         write.node,
         write.service,
         read.value_or("the same state"),
     );
-    let first_clause = match (was_stale, have_read_same_value) {
-        (true, _) => format!("{service} answered {b} with an old value"),
-        (_, true) if a == b => format!("{b} read {old} from {service} twice"),
-        (_, true) => format!("{a} and {b} both read {old} from {service}"),
-        _ => format!("{b} had read an older value from {service}"),
+    let first_clause = match (is_read_stale, both_read_same_value) {
+        (true, _) => format!("{service} answered {second_writer} with an old value"),
+        (_, true) if first_writer == second_writer => {
+            format!("{second_writer} read {old} from {service} twice")
+        }
+        (_, true) => format!("{first_writer} and {second_writer} both read {old} from {service}"),
+        _ => format!("{second_writer} had read an older value from {service}"),
     };
     match (&lost_write.value, &write.value) {
-        _ if a == b => format!("{first_clause}, and its second write overwrote its first"),
-        (Some(first), Some(second)) => {
-            format!("{first_clause}, {a} wrote {first}, and {b} overwrote that with {second}")
+        _ if first_writer == second_writer => {
+            format!("{first_clause}, and its second write overwrote its first")
         }
-        _ => format!("{first_clause}, and {b} overwrote {a}'s write"),
+        (Some(first), Some(second)) => {
+            format!(
+                "{first_clause}, {first_writer} wrote {first}, and {second_writer} overwrote that with {second}"
+            )
+        }
+        _ => format!("{first_clause}, and {second_writer} overwrote {first_writer}'s write"),
     }
 }
 
@@ -137,17 +143,17 @@ pub(super) fn render_unchecked_write(
 /// A node acknowledged a client's operation, although the service had refused the node's compare-and-set.
 pub(super) fn render_ignored_refusal(
     draft: &mut Draft<'_>,
-    operation: usize,
+    operation_index: usize,
     refusal: Row,
 ) -> String {
     let (records, refusal) = (draft.records, &draft.records.table.rows[refusal]);
     let [service, node] = records.table.ends(refusal);
     let text = format!("{service} refused a compare-and-set of {node}");
-    draft.add_operation_by_index(operation, Tone::Plain);
+    draft.add_operation_by_index(operation_index, Tone::Plain);
     draft.add_message(refusal, Tone::Wrong, "cas refused", format!("{text}."));
     format!(
         "{text}, which still acknowledged the {}",
-        records.operation(operation).f
+        records.operation(operation_index).f
     )
 }
 
@@ -156,14 +162,14 @@ pub(super) fn render_overwrote_after_restart(
     draft: &mut Draft<'_>,
     old: Row,
     new: Row,
-    kill: usize,
+    kill_index: usize,
 ) -> String {
     let (old, new) = (
         add_access(draft, old, Tone::Established),
         add_access(draft, new, Tone::Wrong),
     );
     // `add_fault` takes a sender and a receiver. For a kill, pass the killed node as both.
-    draft.add_fault(&draft.records.faults[kill], Some([new.node; 2]));
+    draft.add_fault(&draft.records.faults[kill_index], Some([new.node; 2]));
     let old_count = match &old.value {
         Some(value) => format!("count of {value}"),
         None => "count".to_owned(),
@@ -179,14 +185,14 @@ pub(super) fn render_overwrote_after_restart(
 /// A node applied one addition to the service twice.
 pub(super) fn render_stored_twice(
     draft: &mut Draft<'_>,
-    add: usize,
+    add_index: usize,
     first: Row,
     second: Row,
 ) -> String {
-    draft.add_operation_by_index(add, Tone::Plain);
+    draft.add_operation_by_index(add_index, Tone::Plain);
     add_access(draft, first, Tone::Established);
     let AccessSummary { node, service, .. } = add_access(draft, second, Tone::Wrong);
-    let amount = &draft.records.operation(add).value;
+    let amount = &draft.records.operation(add_index).value;
     format!("{node} added {amount} to {service} again, although its first write had succeeded")
 }
 

@@ -48,17 +48,17 @@ pub(super) fn explain_with_messages(
 
 /// Returns a history in which two concurrent additions are followed by a final read on `n2`, which returns
 /// `read_result`.
-fn two_adds_history([first, second]: [i64; 2], read: &str) -> String {
+fn two_adds_history([first, second]: [i64; 2], read_result: &str) -> String {
     format!(
         "0 invoke add {first}\n1 invoke add {second}\n0 ok add {first}\n1 ok add {second}\n\
-         2 invoke read nil :final? true\n2 ok read {read} :final? true"
+         2 invoke read nil :final? true\n2 ok read {read_result} :final? true"
     )
 }
 
 /// Some nodes write a random value to a key-value service only to make their next read fresh. Overwriting such a value
 /// loses no addition.
 #[test]
-fn random_freshness_writes_are_not_lost_updates() {
+fn overwritten_random_value_is_not_a_lost_update() {
     let cause = |values| {
         explain_with_messages(
             &GCounter,
@@ -90,7 +90,7 @@ fn race_messages(other_node: &str, [old, first, second]: [&str; 3]) -> String {
 }
 
 #[test]
-fn overwritten_zero_addition_is_not_blamed() {
+fn overwritten_addition_of_zero_is_not_blamed() {
     let explanation = explain_with_messages(
         &GCounter,
         &two_adds_history([0, 4], "1"),
@@ -134,7 +134,7 @@ fn lost_element_is_blamed_on_an_overwrite() {
 }
 
 #[test]
-fn duplicate_offset_shows_the_service_accesses() {
+fn explanation_of_a_duplicate_offset_shows_the_writes_to_lin_kv() {
     let history = r#"
         0 invoke send [[:send "k" 5]]
         1 invoke send [[:send "k" 6]]
@@ -170,7 +170,7 @@ fn rejected_cas_is_blamed_unless_retried() {
 }
 
 #[test]
-fn duplicate_addition_is_blamed_only_if_the_sum_matches() {
+fn duplicate_addition_is_blamed_only_if_it_accounts_for_the_wrong_sum() {
     let messages = r#"
         1 n0 n2 plus "by": 3
         11 n1 n2 plus "by": 4
@@ -186,7 +186,7 @@ fn duplicate_addition_is_blamed_only_if_the_sum_matches() {
 }
 
 #[test]
-fn actual_peer_is_blamed_if_the_topology_is_unused() {
+fn peer_that_exchanged_messages_is_blamed_instead_of_the_topology_neighbor() {
     let history = "
         1 invoke broadcast 7
         1 ok broadcast 7
@@ -237,7 +237,7 @@ fn conflicting_list_orders_are_blamed_on_arrival_order() {
 }
 
 #[test]
-fn non_atomic_cas_reports_the_overwritten_value() {
+fn explanation_of_a_non_atomic_cas_quotes_the_overwritten_value() {
     let history = "
         0 invoke write [0 1]
         0 ok write [0 1]
@@ -259,7 +259,7 @@ fn non_atomic_cas_reports_the_overwritten_value() {
 }
 
 #[test]
-fn non_atomic_cas_does_not_quote_a_long_overwritten_value() {
+fn explanation_of_a_non_atomic_cas_omits_a_long_overwritten_value() {
     // The overwritten value has 17 characters, and an explanation quotes only values of up to 16 characters.
     let history = "
         0 invoke write [0 1]
@@ -282,7 +282,7 @@ fn non_atomic_cas_does_not_quote_a_long_overwritten_value() {
 }
 
 #[test]
-fn lost_value_is_blamed_on_set_replacement() {
+fn lost_value_is_blamed_on_a_node_that_replaced_its_set() {
     let headline = |first_read: &str, sent_set: &str| {
         let history = format!(
             "0 invoke add 7\n0 ok add 7\n1 invoke add 8\n1 ok add 8\n0 invoke read nil\n0 {first_read}\n\
@@ -399,7 +399,7 @@ fn stale_read_is_blamed_on_the_serving_node() {
 }
 
 #[test]
-fn consistently_skipped_requested_offset_is_detected() {
+fn off_by_one_is_blamed_only_if_every_poll_skips_an_offset() {
     let history = r#"
         0 invoke send [[:send "k" 5]]
         0 ok send [[:send "k" [0 5]]]
@@ -415,9 +415,9 @@ fn consistently_skipped_requested_offset_is_detected() {
         0 ok poll [[:poll {"k" [[3 8]]}]]"#;
     // The first poll requests offset 0 but starts at offset 1. The second poll starts at offset 3, so it skips an
     // offset if it requests offset 2, but not if it requests offset 3.
-    let explanation = |second: i64| {
+    let explanation = |second_offset: i64| {
         let polls = format!(
-            "40 c0 n0 poll \"offsets\": {{\"k\": 0}}\n100 c0 n0 poll \"offsets\": {{\"k\": {second}}}"
+            "40 c0 n0 poll \"offsets\": {{\"k\": 0}}\n100 c0 n0 poll \"offsets\": {{\"k\": {second_offset}}}"
         );
         explain_with_messages(&Kafka, history, &polls)
     };

@@ -38,7 +38,7 @@ fn premature_error_is_detected_unless_the_write_was_rejected() {
 
 /// Node n1 returns a stale read. The cause is `local-answer` only if n1 replied without contacting another node.
 #[test]
-fn stale_transaction_is_blamed_on_a_local_reply() {
+fn stale_read_is_blamed_on_replying_from_local_state() {
     let history = "
         0 invoke txn [[:append 8 3]]
         0 ok txn [[:append 8 3]]
@@ -59,16 +59,16 @@ fn stale_transaction_is_blamed_on_a_local_reply() {
 /// The first poll skips offset 1. The cause is `poll-overtook-send` only if the send for that offset was still in
 /// progress during the poll.
 #[test]
-fn poll_gap_is_blamed_only_on_an_in_flight_send() {
-    let cause = |before: &str, after: &str| {
+fn poll_gap_is_blamed_on_a_send_only_if_it_was_in_progress() {
+    let cause = |before_poll: &str, after_poll: &str| {
         let history = format!(
             r#"0 invoke send [[:send "k" 5]]
             0 ok send [[:send "k" [0 5]]]
             1 invoke send [[:send "k" 6]]
             0 invoke send [[:send "k" 7]]
-            0 ok send [[:send "k" [2 7]]]{before}
+            0 ok send [[:send "k" [2 7]]]{before_poll}
             0 invoke poll [[:poll]]
-            0 ok poll [[:poll {{"k" [[0 5] [2 7]]}}]]{after}
+            0 ok poll [[:poll {{"k" [[0 5] [2 7]]}}]]{after_poll}
             2 invoke poll [[:poll]]
             2 ok poll [[:poll {{"k" [[0 5] [1 6] [2 7]]}}]]"#
         );
@@ -81,7 +81,7 @@ fn poll_gap_is_blamed_only_on_an_in_flight_send() {
 
 /// The poll requests offset 0 of two keys, but the reply starts at offset 1 for both.
 #[test]
-fn skipped_requested_offsets_are_detected_across_keys() {
+fn poll_that_skips_the_requested_offset_of_every_key_is_detected() {
     let history = r#"
         0 invoke send [[:send "j" 5] [:send "j" 6] [:send "k" 7] [:send "k" 8]]
         0 ok send [[:send "j" [0 5]] [:send "j" [1 6]] [:send "k" [0 7]] [:send "k" [1 8]]]
@@ -96,7 +96,7 @@ fn skipped_requested_offsets_are_detected_across_keys() {
 }
 
 #[test]
-fn out_of_order_poll_reports_the_actual_sort_order() {
+fn explanation_of_an_unsorted_poll_names_the_actual_order() {
     let cause = |polled: &str| {
         let history = format!(
             r#"0 invoke send [[:send "k" 5] [:send "k" 6] [:send "k" 7]]

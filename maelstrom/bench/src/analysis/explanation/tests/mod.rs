@@ -43,7 +43,8 @@ fn explain_with_settings(
         .collect();
     let table = MessageTable::read(lines.as_bytes()).expect("the log is well-formed");
     let table = (!log.is_empty()).then_some(&table);
-    let explanation = Explanation::of(&results, &history, table).expect("the run is invalid");
+    let explanation =
+        Explanation::of(&results, &history, table).expect("the run has an anomaly to explain");
     assert!(
         (1..=EVENTS_MAX).contains(&explanation.events.len()),
         "{explanation:#?}"
@@ -185,7 +186,7 @@ fn node_name_is_never_capitalized() {
 }
 
 #[test]
-fn explanation_without_messages_uses_only_the_history() {
+fn explanation_without_a_message_log_uses_only_the_history() {
     let explanation = explain_run(&Broadcast, LOST_VALUE_HISTORY, &[]);
     assert_eq!(
         explanation.headline(),
@@ -194,7 +195,7 @@ fn explanation_without_messages_uses_only_the_history() {
 }
 
 #[test]
-fn explanation_names_only_clients_if_nodes_are_unknown() {
+fn explanation_refers_to_clients_if_nodes_are_unknown() {
     let texts = |workload: &dyn Workload, history: &str| {
         let explanation =
             explain_with_settings(&Settings::of_history(workload), workload, history, &[]);
@@ -288,7 +289,7 @@ fn read_of_an_unwritten_value_is_not_a_stale_read() {
 }
 
 #[test]
-fn duplicate_id_headline_names_the_issuing_nodes() {
+fn headline_for_a_duplicate_id_mentions_the_nodes_that_issued_it() {
     let history = "0 invoke generate nil\n0 ok generate 5\n1 invoke generate nil\n1 ok generate 5";
     let explanation = explain_run(&UniqueIds, history, &[]);
     assert_eq!(
@@ -322,7 +323,7 @@ fn wrong_echo_is_explained_with_one_event() {
 }
 
 #[test]
-fn wrong_sum_without_messages_has_no_cause() {
+fn wrong_sum_has_no_reported_cause_without_a_message_log() {
     let history = "
         0 invoke add 5
         0 ok add 5
@@ -340,7 +341,7 @@ fn wrong_sum_without_messages_has_no_cause() {
 }
 
 #[test]
-fn write_skew_cycle_shows_the_missed_writes() {
+fn explanation_of_write_skew_shows_the_missed_writes() {
     let history = "
         0 invoke txn [[:append 1 1] [:r 2 nil]]
         1 invoke txn [[:append 2 1] [:r 1 nil]]
@@ -369,7 +370,7 @@ fn write_skew_cycle_shows_the_missed_writes() {
 }
 
 #[test]
-fn lost_log_message_is_shown_as_an_offset_gap() {
+fn lost_kafka_message_is_shown_as_a_gap_in_the_offsets() {
     let history = "
         0 invoke send [[:send \"k\" 5]]
         0 ok send [[:send \"k\" [0 5]]]
@@ -392,7 +393,7 @@ fn lost_log_message_is_shown_as_an_offset_gap() {
 }
 
 #[test]
-fn split_brain_reports_the_leadership_overlap() {
+fn headline_for_split_brain_says_how_long_both_nodes_led() {
     let reply = |process: usize, leader: &str, term: usize| {
         format!(
             "{process} invoke leader \"n{process}\"\n\
@@ -411,7 +412,7 @@ fn split_brain_reports_the_leadership_overlap() {
 }
 
 #[test]
-fn oversold_product_shows_stock_changes() {
+fn explanation_of_an_oversold_product_shows_the_stock_changes() {
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 3}
         0 ok restock {:restock \"r1\" :product \"p\" :quantity 3 :node \"n0\"}
@@ -450,7 +451,7 @@ fn late_value_is_not_reported_as_lost() {
 }
 
 #[test]
-fn generic_explanation_lists_the_operations() {
+fn fallback_explanation_lists_the_operations() {
     // Order o1 is first rejected and then accepted.
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 9}
@@ -468,7 +469,7 @@ fn generic_explanation_lists_the_operations() {
 }
 
 #[test]
-fn unforwarded_value_is_blamed_on_the_neighbor() {
+fn missing_value_is_blamed_on_the_neighbor_that_did_not_forward_it() {
     let history = "
         1 invoke broadcast 8
         1 ok broadcast 8
@@ -490,7 +491,7 @@ fn unforwarded_value_is_blamed_on_the_neighbor() {
 }
 
 #[test]
-fn isolated_local_read_is_blamed_on_the_partition() {
+fn stale_read_on_an_isolated_node_is_blamed_on_the_partition() {
     let history = "
         1 invoke write [3 7]
         1 ok write [3 7]
@@ -520,7 +521,7 @@ fn isolated_local_read_is_blamed_on_the_partition() {
 }
 
 #[test]
-fn lost_update_shows_both_reads() {
+fn headline_for_a_lost_update_mentions_both_reads() {
     let history = "
         0 invoke add 3
         1 invoke add 1
@@ -587,7 +588,7 @@ fn conflicting_list_orders_are_not_shown_as_a_cycle() {
 }
 
 #[test]
-fn partition_is_not_blamed_without_messages() {
+fn partition_is_not_blamed_without_a_message_log() {
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 3}
         0 ok restock {:restock \"r1\" :product \"p\" :quantity 3 :node \"n0\"}

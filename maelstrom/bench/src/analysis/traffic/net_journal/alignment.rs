@@ -27,8 +27,8 @@ pub(super) struct Alignment {
 
 /// The interval during which an operation was in progress, on the history's clock.
 struct Span {
-    /// The history index of the operation's invocation.
-    index: usize,
+    /// The index of the invocation in the history.
+    invocation_index: usize,
     invoked_us: i64,
     /// The completion time, or `i64::MAX` if the operation never completed.
     completed_us: i64,
@@ -53,7 +53,7 @@ impl Alignment {
             // The journal identifies a client by a name such as `c4`, but the history identifies it by a process
             // number. Find the process that best fits this client. Whenever the client sends a request, the correct
             // process has an operation in progress, and has usually just invoked that operation.
-            let match_cost = |spans: &&Vec<Span>| {
+            let mismatch_score = |spans: &&Vec<Span>| {
                 let (mut unmatched_count, mut delay_us) = (0, 0);
                 for request in requests {
                     let at_us = request.sent_us - origin_us;
@@ -64,13 +64,13 @@ impl Alignment {
                 }
                 (unmatched_count, delay_us)
             };
-            let Some(spans) = process_spans.values().min_by_key(match_cost) else {
+            let Some(spans) = process_spans.values().min_by_key(mismatch_score) else {
                 continue;
             };
             operations.extend(requests.iter().filter_map(|request| {
                 Some((
                     request.id,
-                    span_at(spans, request.sent_us - origin_us)?.index,
+                    span_at(spans, request.sent_us - origin_us)?.invocation_index,
                 ))
             }));
         }
@@ -86,7 +86,7 @@ fn spans_by_process(history: &History) -> BTreeMap<u64, Vec<Span>> {
     for (invocation, completion) in history.pairs() {
         if let Process::Client(process) = invocation.process {
             processes.entry(process).or_default().push(Span {
-                index: invocation.index,
+                invocation_index: invocation.index,
                 invoked_us: invocation.time.as_micros() as i64,
                 completed_us: completion.map_or(i64::MAX, |entry| entry.time.as_micros() as i64),
             });

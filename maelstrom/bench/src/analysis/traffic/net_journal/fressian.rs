@@ -95,7 +95,7 @@ impl<'a> Reader<'a> {
                 let length = self.read_size()?;
                 self.read_list(length)?
             }
-            0xed => self.read_closed_list()?,
+            0xed => self.read_terminated_list()?,
             0xc0 => self.read_map()?,
             // A set is encoded as a list.
             0xc1 => self.read_value()?,
@@ -158,15 +158,17 @@ impl<'a> Reader<'a> {
             code @ 0xd0..=0xd7 => usize::from(code - 0xd0),
             _ => self.read_size()?,
         };
-        let digits = self.read_bytes(length)?;
-        let sign = if digits.first().is_some_and(|&first| first >= 0x80) {
+        let bytes = self.read_bytes(length)?;
+        let sign_extension = if bytes.first().is_some_and(|&first| first >= 0x80) {
             -1.0
         } else {
             0.0
         };
-        Ok(digits
+        Ok(bytes
             .iter()
-            .fold(sign, |value: f64, &byte| value * 256.0 + f64::from(byte))
+            .fold(sign_extension, |value: f64, &byte| {
+                value * 256.0 + f64::from(byte)
+            })
             .into())
     }
 
@@ -193,7 +195,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a list of unknown length, which is terminated by `END_OF_LIST`.
-    fn read_closed_list(&mut self) -> Result<Json> {
+    fn read_terminated_list(&mut self) -> Result<Json> {
         let mut items = Vec::new();
         while self.input.first() != Some(&END_OF_LIST) {
             items.push(self.read_value()?);

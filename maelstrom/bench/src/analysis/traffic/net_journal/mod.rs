@@ -115,7 +115,7 @@ fn build_table(
         .unwrap_or_default();
     let mut table = MessageTable::default();
     let mut rows_by_message_id = foldhash::HashMap::default();
-    let mut end_us = 0;
+    let mut latest_event_us = 0;
     for Event {
         time_ns,
         kind,
@@ -123,13 +123,13 @@ fn build_table(
         ..
     } in events
     {
-        end_us = time_ns / 1000 - origin_us;
+        latest_event_us = time_ns / 1000 - origin_us;
         let line = match (kind, rows_by_message_id.get(&message.id)) {
             (Kind::Send, _) => {
                 let row_index = table.rows.len();
                 rows_by_message_id.insert(message.id, row_index);
                 json!([
-                    end_us,
+                    latest_event_us,
                     row_index,
                     message.src,
                     message.dest,
@@ -137,14 +137,15 @@ fn build_table(
                     message.body
                 ])
             }
-            (Kind::Recv, Some(row_index)) => json!([end_us, row_index]),
+            (Kind::Recv, Some(row_index)) => json!([latest_event_us, row_index]),
             // The send event is missing because the sender's file was truncated.
             (Kind::Recv, None) => continue,
         };
         table.add(&line.to_string())?;
     }
     for row in &mut table.rows {
-        if has_partitions && row.fate.is_none() && end_us - row.sent_us > IN_FLIGHT_MAX_US {
+        if has_partitions && row.fate.is_none() && latest_event_us - row.sent_us > IN_FLIGHT_MAX_US
+        {
             (row.fate, row.ended_us) = (Some(Fate::Partitioned), Some(row.sent_us));
         }
     }

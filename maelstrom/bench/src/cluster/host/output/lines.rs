@@ -42,8 +42,8 @@ impl LineBuffer {
     fn drain_complete_lines(&mut self) -> Vec<String> {
         let mut lines = Vec::new();
         let mut start = 0;
-        while let Some(length) = memchr2(b'\n', b'\r', &self.buffer[self.searched_bytes..]) {
-            let end = self.searched_bytes + length;
+        while let Some(offset) = memchr2(b'\n', b'\r', &self.buffer[self.searched_bytes..]) {
+            let end = self.searched_bytes + offset;
             let is_line_feed = self.buffer[end] == b'\n';
             // Skip the line feed of a CRLF.
             if !(is_line_feed && self.follows_carriage_return && end == start) {

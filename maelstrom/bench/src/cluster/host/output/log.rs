@@ -71,9 +71,12 @@ impl NodeLog {
 
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
-        let is_log_text =
+        let is_worth_showing =
             |line: &&String| StateUpdate::in_log_line(line).is_none() && !is_message_echo(line);
-        append_recent_lines(&mut self.recent_lines, lines.iter().filter(is_log_text));
+        append_recent_lines(
+            &mut self.recent_lines,
+            lines.iter().filter(is_worth_showing),
+        );
         lines.iter().for_each(|line| self.traces.scan_line(line));
         let mut accepted_count = 0;
         for line in lines {
@@ -132,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn echoed_messages_and_states_do_not_evict_recent_lines() {
+    fn recent_lines_exclude_state_reports_and_echoed_messages() {
         let log_lines = [
             "stored 7",
             r#"2026/01/02 15:04:05 No handler for {"src":"c1","dest":"n0","body":{}}"#,

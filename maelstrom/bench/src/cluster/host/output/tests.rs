@@ -82,19 +82,22 @@ fn endless_line_on_stderr_is_split() {
 fn exit_report_begins_with_the_reason() {
     let (_directory, mut outputs) = new_outputs(1);
     let goroutines = "goroutine 7 [running]:\nmain.add()\n\t/node.go:12 +0x1d\n\n".repeat(50);
-    let go = format!("ready\nfatal error: concurrent map writes\n\n{goroutines}");
+    let go_log = format!("ready\nfatal error: concurrent map writes\n\n{goroutines}");
     let traceback =
         |error| format!("Traceback (most recent call last):\n  File \"n.py\"\n{error}\n");
-    let python = traceback("ValueError: handled") + &traceback("KeyError: 'body'");
-    let ruby = "n.rb:3:in `add': undefined method (NoMethodError)\n\tfrom n.rb:9\n";
+    let python_log = traceback("ValueError: handled") + &traceback("KeyError: 'body'");
+    let ruby_log = "n.rb:3:in `add': undefined method (NoMethodError)\n\tfrom n.rb:9\n";
     for (log, expected) in [
-        (&*go, "Its last error: fatal error: concurrent map writes"),
         (
-            &python,
+            &*go_log,
+            "Its last error: fatal error: concurrent map writes",
+        ),
+        (
+            &python_log,
             "Its last error: Traceback (most recent call last): KeyError: 'body'",
         ),
         (
-            ruby,
+            ruby_log,
             "It last logged: n.rb:3:in `add': undefined method (NoMethodError)",
         ),
         ("no such key\nstate {}\n\n", "It last logged: no such key"),

@@ -34,7 +34,7 @@ pub(super) struct TraceDetector {
     last_unindented_line: String,
     /// Whether the last line belonged to a trace. If so, a stack frame continues that trace instead of starting
     /// another.
-    is_in_stack: bool,
+    is_in_trace: bool,
 }
 
 impl TraceDetector {
@@ -56,24 +56,24 @@ impl TraceDetector {
                 .as_mut()
                 .filter(|(count, _)| *count == 1);
             let first_summary = first_summary.map(|(_, first_summary)| first_summary);
-            for trace in first_summary.into_iter().chain(&mut self.latest_summary) {
-                *trace += " ";
-                *trace += &truncate_line(line);
+            for summary in first_summary.into_iter().chain(&mut self.latest_summary) {
+                *summary += " ";
+                *summary += &truncate_line(line);
             }
         } else if starts_trace {
             self.begin_trace(line);
             self.awaits_message = is_rust_panic || line.starts_with("Traceback");
             // The frames that follow belong to this trace.
-            self.is_in_stack = true;
-        } else if is_stack_frame && !self.is_in_stack {
+            self.is_in_trace = true;
+        } else if is_stack_frame && !self.is_in_trace {
             let message = std::mem::take(&mut self.last_unindented_line);
             self.begin_trace(&message);
-            self.is_in_stack = true;
+            self.is_in_trace = true;
         } else if !is_indented {
-            self.is_in_stack = false;
+            self.is_in_trace = false;
         }
-        let is_state = line.starts_with("state {") || line.starts_with("state += {");
-        if !is_indented && !line.is_empty() && !is_state && !is_message_echo(line) {
+        let is_state_report = line.starts_with("state {") || line.starts_with("state += {");
+        if !is_indented && !line.is_empty() && !is_state_report && !is_message_echo(line) {
             self.last_unindented_line = truncate_line(line);
         }
     }
@@ -115,9 +115,9 @@ mod tests {
     use super::*;
 
     fn detect_traces(log: &str) -> Option<(u64, String)> {
-        let mut traces = TraceDetector::default();
-        log.lines().for_each(|line| traces.scan_line(line));
-        traces.count_and_first_summary
+        let mut detector = TraceDetector::default();
+        log.lines().for_each(|line| detector.scan_line(line));
+        detector.count_and_first_summary
     }
 
     #[test]

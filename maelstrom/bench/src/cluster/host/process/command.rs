@@ -128,13 +128,13 @@ impl Command {
 pub(in crate::cluster::host) fn node_command(
     program: &Path,
     data_dir: &Path,
-    reports_state: bool,
+    should_report_state: bool,
 ) -> std::process::Command {
     let mut command = std::process::Command::new(program);
     command
         .env(DATA_DIR_VAR, data_dir)
         .env(STATE_CHANGES_VAR, "1")
-        .envs(reports_state.then_some((STATE_VAR, "1")));
+        .envs(should_report_state.then_some((STATE_VAR, "1")));
     command
 }
 

@@ -24,7 +24,8 @@ pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
     let Target { os, arch } = parse_target(&header)?;
     // `parse_target` labels every ELF file as `linux`, but other Unix systems (except macOS) use ELF too.
     let is_native_format = os == OS || (os == "linux" && OS != "macos");
-    if is_native_format && arch.is_none_or(|arch| arch == ARCH) || is_emulated(program) {
+    if is_native_format && arch.is_none_or(|arch| arch == ARCH) || can_run_under_emulation(program)
+    {
         return None;
     }
     let processor = arch.map(|arch| format!(" on {arch}")).unwrap_or_default();
@@ -103,7 +104,7 @@ fn parse_target(header: &[u8]) -> Option<Target> {
 
 /// Returns whether Linux can run a binary for another platform through QEMU, Rosetta or WSL. The kernel's list of
 /// supported binary formats is hidden inside containers, so the only way to find out is to start the program.
-fn is_emulated(program: &Path) -> bool {
+fn can_run_under_emulation(program: &Path) -> bool {
     if OS != "linux" {
         return false;
     }

@@ -63,8 +63,7 @@ const RESERVED_FDS: u64 = 128;
 /// Runs one process for each node.
 pub struct ProcessHost {
     command: Command,
-    /// The time at which this host was created.
-    origin: Instant,
+    created_at: Instant,
     /// The run's clock. It drives network latencies, client timeouts, the workload and the history's timestamps.
     /// `set_pace` can slow or stop this clock. The node processes are not affected, because they use the system's
     /// clocks.
@@ -79,7 +78,7 @@ pub struct ProcessHost {
     outputs: Outputs,
     /// The total size of the *backlog*: the nodes' input that has not been written to their pipes yet. Each flush
     /// recomputes this number, and each delivered line increases it.
-    unread_bytes: usize,
+    backlog_bytes: usize,
     /// Whether a line was discarded because the backlog exceeded [`BACKLOG_BYTES`]. If so, the next call to `wait`
     /// aborts the run.
     is_overloaded: bool,
@@ -89,7 +88,7 @@ pub struct ProcessHost {
     /// The script that kills leftover node processes after the run, or `None` if it could not be started.
     reaper: Option<Reaper>,
     /// Whether nodes are asked to report their internal state.
-    watches_states: bool,
+    requests_state_reports: bool,
     /// When this flag is set, the run ends as if it were interrupted.
     is_canceled: Arc<AtomicBool>,
 }
@@ -125,7 +124,7 @@ impl ProcessHost {
         let nodes = names.iter().zip(file_names(names));
         Ok(ProcessHost {
             command,
-            origin: Instant::now(),
+            created_at: Instant::now(),
             clock: Clock::default(),
             nodes: nodes.map(new_node).collect::<Result<_>>()?,
             killed_processes: Vec::new(),
@@ -134,12 +133,12 @@ impl ProcessHost {
             next_exit_check: Instant::now(),
             buffer: vec![0; CHUNK_BYTES].into(),
             outputs,
-            unread_bytes: 0,
+            backlog_bytes: 0,
             is_overloaded: false,
             interrupts: Interrupts::watch()?,
             wake_receiver: None,
             reaper: Reaper::start(),
-            watches_states: false,
+            requests_state_reports: false,
             is_canceled: Arc::default(),
         })
     }
@@ -152,8 +151,8 @@ impl ProcessHost {
 
     /// Sets whether nodes are asked to report their internal state. The host asks by setting the environment variable
     /// `EDDY_STATE`.
-    pub fn watch_states(mut self, watches_states: bool) -> ProcessHost {
-        self.watches_states = watches_states;
+    pub fn watch_states(mut self, requests_state_reports: bool) -> ProcessHost {
+        self.requests_state_reports = requests_state_reports;
         self
     }
 
@@ -190,18 +189,18 @@ impl ProcessHost {
             .nodes
             .iter_mut()
             .filter_map(|node| node.process.as_mut());
-        self.unread_bytes = 0;
+        self.backlog_bytes = 0;
         for process in processes {
             process.flush();
-            self.unread_bytes += process.unread_bytes();
+            self.backlog_bytes += process.unread_bytes();
         }
     }
 
     /// Returns an error if the backlog has exceeded its limit.
     fn check_backlog(&self) -> Result<()> {
-        let unread_bytes_of = |node: &&Node| node.process.as_ref().map(Process::unread_bytes);
+        let backlog_bytes_of = |node: &&Node| node.process.as_ref().map(Process::unread_bytes);
         if self.is_overloaded
-            && let Some(slowest_reader) = self.nodes.iter().max_by_key(unread_bytes_of)
+            && let Some(slowest_reader) = self.nodes.iter().max_by_key(backlog_bytes_of)
         {
             bail!(
                 "The nodes left more than the limit of {BACKLOG_BYTES} of messages unread, {} the most: does \
@@ -218,7 +217,9 @@ impl ProcessHost {
         let max_wait = EXIT_CHECK_INTERVAL * 10;
         let timeout = until.map_or(max_wait, |until| {
             let until = self.clock.base_time_at(until);
-            until.saturating_sub(self.origin.elapsed()).min(max_wait)
+            until
+                .saturating_sub(self.created_at.elapsed())
+                .min(max_wait)
         });
         let timeout = Timespec {
             tv_sec: timeout.as_secs() as i64,
@@ -354,7 +355,7 @@ impl ProcessHost {
 
 impl Host for ProcessHost {
     fn now(&self) -> Duration {
-        self.clock.reading_at(self.origin.elapsed())
+        self.clock.reading_at(self.created_at.elapsed())
     }
 
     fn is_real_time(&self) -> bool {
@@ -362,7 +363,7 @@ impl Host for ProcessHost {
     }
 
     fn set_pace(&mut self, pace: f64) {
-        self.clock.set_speed(self.origin.elapsed(), pace);
+        self.clock.set_speed(self.created_at.elapsed(), pace);
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
@@ -378,7 +379,7 @@ impl Host for ProcessHost {
         let process = Process::spawn(
             &self.command,
             &node.data_dir,
-            self.watches_states,
+            self.requests_state_reports,
             self.reaper.as_ref(),
         )?;
         if let Some(reaper) = &mut self.reaper {
@@ -391,8 +392,8 @@ impl Host for ProcessHost {
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
         // As in Maelstrom, messages to an exited node are discarded.
         if let Some(process) = &mut self.nodes[node].process {
-            self.unread_bytes += line.len();
-            self.is_overloaded |= BACKLOG_BYTES.is_exceeded_by(self.unread_bytes);
+            self.backlog_bytes += line.len();
+            self.is_overloaded |= BACKLOG_BYTES.is_exceeded_by(self.backlog_bytes);
             if !self.is_overloaded {
                 process.write_line(&line);
             }

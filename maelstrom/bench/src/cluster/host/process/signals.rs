@@ -72,8 +72,8 @@ impl Interrupts {
         }
         let state = self.0.state();
         // If the latest request has been handled, ignore any further signals within its debounce window.
-        let requested_at = state.requested_at.filter(|_| state.is_handled);
-        requested_at.is_none_or(|requested_at| requested_at.elapsed() >= DEBOUNCE_WINDOW)
+        let handled_request_time = state.requested_at.filter(|_| state.is_handled);
+        handled_request_time.is_none_or(|time| time.elapsed() >= DEBOUNCE_WINDOW)
     }
 
     /// Sets a callback that runs just before a second shutdown request terminates this process.

@@ -112,19 +112,19 @@ fn hosts() -> MutexGuard<'static, Vec<WatchedHost>> {
 }
 
 fn run_watchdog() {
-    let mut all_stuck_checks = 0;
+    let mut checks_with_all_hosts_stuck = 0;
     loop {
         std::thread::sleep(CHECK_INTERVAL);
         let mut hosts = hosts();
         hosts.retain_mut(WatchedHost::check);
         let are_all_stuck = !hosts.is_empty() && hosts.iter().all(|host| host.is_stuck);
         drop(hosts);
-        all_stuck_checks = if are_all_stuck {
-            all_stuck_checks + 1
+        checks_with_all_hosts_stuck = if are_all_stuck {
+            checks_with_all_hosts_stuck + 1
         } else {
             0
         };
-        if all_stuck_checks > GRACE_CHECKS {
+        if checks_with_all_hosts_stuck > GRACE_CHECKS {
             std::process::exit(EXIT_STATUS);
         }
     }

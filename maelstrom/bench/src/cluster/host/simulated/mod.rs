@@ -122,11 +122,11 @@ impl SimulatedHost {
     /// Creates a host for the nodes with the given names.
     pub fn new(factory: NodeFactory, names: &[String], seed: Seed) -> Result<SimulatedHost> {
         let idle_detector = Arc::new(IdleDetector::default());
-        let park_detector = idle_detector.clone();
+        let detector_for_callback = idle_detector.clone();
         let runtime = Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
-            .on_thread_park(move || park_detector.record_idle())
+            .on_thread_park(move || detector_for_callback.record_idle())
             .build()
             .context("building the simulation's runtime")?;
         let origin = runtime.block_on(async { Instant::now() });

@@ -4,7 +4,7 @@ use super::*;
 /// timer. The simulated host uses the hook to stop the clock from advancing. This test fails if a new version of tokio
 /// swaps the two steps.
 #[test]
-fn time_stands_still_while_tasks_wait_for_timers() {
+fn clock_does_not_jump_ahead_to_a_pending_timer() {
     let factory = NodeFactory::new(|_: &Context| IdleNode);
     let mut host = SimulatedHost::new(factory, &["n0".to_owned()], Seed(1)).unwrap();
     let is_woken = Rc::new(Cell::new(false));

@@ -14,23 +14,20 @@ pub(super) fn instructions() -> String {
 /// Returns the instructions for the architecture `arch`, in Go's notation (such as `amd64`). `arch` must be the
 /// machine's native architecture. A container for any other architecture would be emulated, and would have no ptrace.
 ///
-/// The image is built from the local checkout `repo_dir` if there is one, and otherwise from the repository URL.
-fn instructions_for(arch: &str, repository: &str, repo_dir: Option<&Path>) -> String {
+/// The image is built from the local checkout `repo_dir` if there is one, and otherwise from `repo_url`.
+fn instructions_for(arch: &str, repo_url: &str, repo_dir: Option<&Path>) -> String {
     let (location_hint, build_args) = match repo_dir {
         Some(repo_dir) => {
             let repo_dir = repo_dir.display().to_string().replace('\'', r"'\''");
             ("", format!("-f '{repo_dir}/Containerfile' '{repo_dir}'"))
         }
         // A repository URL in the reserved domain `.invalid` (RFC 2606) is a placeholder and cannot be fetched.
-        None if repository.contains(".invalid/") => {
+        None if repo_url.contains(".invalid/") => {
             (", in a clone of Glomers", "-f Containerfile .".to_owned())
         }
         None => {
             let version = env!("CARGO_PKG_VERSION");
-            (
-                "",
-                format!("-f Containerfile '{repository}.git#v{version}'"),
-            )
+            ("", format!("-f Containerfile '{repo_url}.git#v{version}'"))
         }
     };
     // Disable seccomp, because Docker's default profile does not let a process turn off address space randomization.

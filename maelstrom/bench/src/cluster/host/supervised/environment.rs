@@ -44,13 +44,13 @@ pub(super) struct Sandbox {
 }
 
 impl Sandbox {
-    /// Creates a sandbox with one data directory per node. `file_names` holds the names of these directories. They are
-    /// created in `data_dir`, or in a temporary directory if `data_dir` is `None`.
-    pub(super) fn new(data_dir: Option<&Path>, file_names: &[String]) -> Result<Sandbox> {
+    /// Creates a sandbox with one data directory per node, named after the entries of `directory_names`. The
+    /// directories are created in `data_dir`, or in a temporary directory if `data_dir` is `None`.
+    pub(super) fn new(data_dir: Option<&Path>, directory_names: &[String]) -> Result<Sandbox> {
         let scratch = scratch_directory()?;
         let temp_dir = scratch.path().join("tmp");
         let data_root = data_dir.map_or_else(|| scratch.path().join("data"), Path::to_owned);
-        let directories = file_names.iter().map(|name| data_root.join(name));
+        let directories = directory_names.iter().map(|name| data_root.join(name));
         for directory in directories.chain([temp_dir.clone()]) {
             fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
         }
@@ -65,14 +65,17 @@ impl Sandbox {
     }
 }
 
-/// Returns the command that starts a node. `file_name` is the name of the node's data directory. Unlike the result of
-/// `replayable_command`, this command lets Python write to its bytecode cache.
-pub(super) fn command_with_caching(command: &Command, file_name: &str) -> std::process::Command {
+/// Returns the command that starts a node. `directory_name` identifies the node's data directory. This command lets
+/// Python write to its bytecode cache, whereas `replayable_command` disables such writes.
+pub(super) fn command_with_caching(
+    command: &Command,
+    directory_name: &str,
+) -> std::process::Command {
     // The argument `true` asks the node to report its internal state. Reporting takes no virtual time, so it is always
     // enabled.
     let mut node_cmd = node_command(
         &command.program,
-        &Path::new(DATA_MOUNT_POINT).join(file_name),
+        &Path::new(DATA_MOUNT_POINT).join(directory_name),
         true,
     );
     node_cmd
@@ -81,10 +84,10 @@ pub(super) fn command_with_caching(command: &Command, file_name: &str) -> std::p
     node_cmd
 }
 
-/// Returns the command that starts a node in a reproducible environment. `file_name` is the name of the node's data
+/// Returns the command that starts a node in a reproducible environment. `directory_name` identifies the node's data
 /// directory.
-pub(super) fn replayable_command(command: &Command, file_name: &str) -> std::process::Command {
-    let mut node_cmd = command_with_caching(command, file_name);
+pub(super) fn replayable_command(command: &Command, directory_name: &str) -> std::process::Command {
+    let mut node_cmd = command_with_caching(command, directory_name);
     // Stop Python from caching bytecode. Otherwise the first run would compile a module when the node imports it, but a
     // replay would load the module from the cache.
     node_cmd.env("PYTHONDONTWRITEBYTECODE", "1");

@@ -155,7 +155,7 @@ impl SupervisedHost {
     }
 
     /// Returns the earliest wakeup time of any node, with that node's index.
-    fn next_due(&self) -> Option<(Duration, usize)> {
+    fn earliest_wakeup(&self) -> Option<(Duration, usize)> {
         let wakeup_of = |(index, node): (usize, &Node)| {
             Some((node.process.as_ref()?.next_wake()?.max(self.now), index))
         };
@@ -307,7 +307,7 @@ impl Host for SupervisedHost {
             if self.interrupts.arrived() {
                 return Err(Interrupted.into());
             }
-            let due = self.next_due();
+            let due = self.earliest_wakeup();
             let due = due.filter(|(at, _)| until.is_none_or(|until| *at <= until));
             match (due, until) {
                 (Some((at, node)), _) => {

@@ -29,9 +29,11 @@ static WARMED_UP_PROGRAMS: Mutex<BTreeSet<(PathBuf, Vec<String>)>> = Mutex::new(
 /// Starts a program repeatedly until its caches are populated. Does nothing if the program has already been warmed up.
 /// The program receives no messages, and its output is discarded. Program failures are ignored here, because the real
 /// run will report them.
-///
-/// `file_name` is the name of the node's data directory.
-pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupts) -> Result<()> {
+pub(super) fn warm_up(
+    command: &Command,
+    data_dir_name: &str,
+    interrupts: &Interrupts,
+) -> Result<()> {
     // Hold the lock throughout, so that runs on other threads wait until the caches are populated.
     let mut warmed_up_programs = WARMED_UP_PROGRAMS
         .lock()
@@ -40,7 +42,7 @@ pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupt
         return Ok(());
     }
     for _ in 0..MAX_STARTS {
-        if !start_creates_files(command, file_name, interrupts)? {
+        if !run_once_and_detect_new_files(command, data_dir_name, interrupts)? {
             break;
         }
     }
@@ -48,13 +50,13 @@ pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupt
 }
 
 /// Runs a program until it reads from stdin. Returns whether the program created a file that persists after the run.
-fn start_creates_files(
+fn run_once_and_detect_new_files(
     command: &Command,
-    file_name: &str,
+    data_dir_name: &str,
     interrupts: &Interrupts,
 ) -> Result<bool> {
-    let sandbox = Sandbox::new(None, &[file_name.to_owned()])?;
-    let node_command = command_with_caching(command, file_name);
+    let sandbox = Sandbox::new(None, &[data_dir_name.to_owned()])?;
+    let node_command = command_with_caching(command, data_dir_name);
     let Ok(mut guest) = sandbox.supervisor.start(node_command, 0, Duration::ZERO) else {
         return Ok(false);
     };

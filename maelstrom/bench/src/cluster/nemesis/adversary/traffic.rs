@@ -19,7 +19,7 @@ use crate::net::{Body, Message, is_reply};
 const BROADCAST_WINDOW: Duration = Duration::from_millis(2);
 
 /// The busiest sender is determined from this many of the most recent messages.
-const RECENT_SENDER_COUNT: usize = 6;
+const RECENT_MESSAGE_COUNT: usize = 6;
 
 /// A shape includes this many levels of nested fields. Two levels are enough for a message that is wrapped in an
 /// envelope. A third level would include the replicated data.
@@ -86,7 +86,7 @@ pub(super) struct TrafficAnalyzer {
     /// For each sender, the most recent message that may have started a broadcast.
     broadcast_starts: BTreeMap<usize, BroadcastStart>,
     recent_senders: VecDeque<usize>,
-    last_broadcast: Option<Shape>,
+    last_broadcast_shape: Option<Shape>,
     routine_shapes: BTreeSet<Shape>,
     /// While this is true, the shape of every broadcast is added to `routine_shapes`.
     is_learning: bool,
@@ -99,7 +99,7 @@ impl TrafficAnalyzer {
     pub fn observe(&mut self, at: Duration, message: &Message) -> Observation {
         let from = message.src.index();
         self.recent_senders.push_back(from);
-        if self.recent_senders.len() > RECENT_SENDER_COUNT {
+        if self.recent_senders.len() > RECENT_MESSAGE_COUNT {
             self.recent_senders.pop_front();
         }
         let Some((first_id, shape)) = self.detect_broadcast(at, message) else {
@@ -112,7 +112,7 @@ impl TrafficAnalyzer {
             .routine_shapes
             .iter()
             .any(|routine_shape| routine_shape.matches(&shape));
-        self.last_broadcast = Some(shape);
+        self.last_broadcast_shape = Some(shape);
         if !is_routine {
             self.candidates.insert(from);
             Observation::Candidacy
@@ -164,7 +164,8 @@ impl TrafficAnalyzer {
     /// that it is healthy.
     pub fn start_learning(&mut self) {
         self.is_learning = true;
-        self.routine_shapes.extend(self.last_broadcast.clone());
+        self.routine_shapes
+            .extend(self.last_broadcast_shape.clone());
         self.candidates.clear();
     }
 
@@ -202,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn takeover_is_detected_in_any_encoding() {
+    fn takeover_is_detected_in_different_message_formats() {
         for [routine, without_empty_fields, non_routine] in [
             [
                 r#"{"type":"a","n":1,"log":[1]}"#,

@@ -109,7 +109,7 @@ fn full_disk_stops_logging_without_failing_the_run() {
 }
 
 #[test]
-fn full_log_omits_new_messages_but_still_records_fates() {
+fn full_log_omits_new_messages_but_records_delivery_of_old_messages() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mut log = super::MessageLog::new(file.reopen().unwrap());
     // The quota allows one message and 1000 bytes.

@@ -14,11 +14,11 @@ use crate::service::{LwwKv, Merges, SeqKv, Service};
 #[derive(Default)]
 struct NaiveSeqKv {
     /// The index of the newest state. The initial, empty state has index 0.
-    newest_state: u64,
+    newest_index: u64,
     /// The most recent states, oldest first. At most `RETAINED_STATES` are kept.
     states: Vec<BTreeMap<String, Json>>,
     /// For each requester (a node that uses the store), the index of the last state that it saw.
-    requester_indices: BTreeMap<String, u64>,
+    last_seen_indices: BTreeMap<String, u64>,
 }
 
 impl Service for NaiveSeqKv {
@@ -26,23 +26,23 @@ impl Service for NaiveSeqKv {
         if self.states.is_empty() {
             self.states.push(BTreeMap::new());
         }
-        let index = self
-            .requester_indices
+        let last_seen_index = self
+            .last_seen_indices
             .entry(requester.to_owned())
             .or_default();
-        let chosen_index = rng.random_range(*index..=self.newest_state);
+        let chosen_index = rng.random_range(*last_seen_index..=self.newest_index);
         // Maelstrom keeps the states in a ring buffer. The index of a discarded state therefore refers to the newer
         // state in the same slot.
-        let states_back = (self.newest_state - chosen_index) as usize % self.states.len();
-        let stale_state = &self.states[self.states.len() - 1 - states_back];
-        let (response, state) = apply_to_store(stale_state, body);
-        if state == *stale_state {
-            *index = chosen_index;
+        let states_back = (self.newest_index - chosen_index) as usize % self.states.len();
+        let chosen_state = &self.states[self.states.len() - 1 - states_back];
+        let (response, state) = apply_to_store(chosen_state, body);
+        if state == *chosen_state {
+            *last_seen_index = chosen_index;
             return Some(response);
         }
         let (response, state) = apply_to_store(&self.states[self.states.len() - 1], body);
-        self.newest_state += 1;
-        *index = self.newest_state;
+        self.newest_index += 1;
+        *last_seen_index = self.newest_index;
         self.states.push(state);
         if self.states.len() as u64 > RETAINED_STATES {
             self.states.remove(0);
@@ -74,10 +74,10 @@ impl Service for NaiveLwwKv {
         );
         let pre_merge_replicas = self.replicas.clone();
         let (mut clock, mut entries) = pre_merge_replicas[serving_replica].clone();
-        let (source_clock, source) = pre_merge_replicas[source].clone();
+        let (source_clock, source_entries) = pre_merge_replicas[source].clone();
         let target = &mut self.replicas[destination];
         target.0 = target.0.max(source_clock);
-        for (key, entry) in source {
+        for (key, entry) in source_entries {
             if target
                 .1
                 .get(&key)

@@ -57,7 +57,7 @@ fn reads_are_monotonic_per_requester() {
 }
 
 #[test]
-fn cas_is_evaluated_on_a_stale_state() {
+fn cas_may_be_evaluated_on_a_stale_state() {
     let mut outcomes = BTreeMap::new();
     for seed in 0..300 {
         let mut kv = TestClient::<SeqKv>::new(seed);

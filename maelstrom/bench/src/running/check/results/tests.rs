@@ -7,7 +7,7 @@ use eddy_judge::notation::{history, value};
 
 const ECHO_HISTORY: &str = "0 invoke echo 1\n0 ok echo {:echo 1}";
 
-fn check(text: &str, workload: impl Workload) -> Results {
+fn check_text(text: &str, workload: impl Workload) -> Results {
     let settings = Settings::of_history(&workload);
     super::check(&history(text), &workload, &settings, None)
 }
@@ -37,11 +37,11 @@ fn results_include_every_checker() {
 
 #[test]
 fn overall_verdict_is_the_worst_of_all_checkers() {
-    let unknown_results = check("0 invoke add 1\n0 ok add 1", GSet);
+    let unknown_results = check_text("0 invoke add 1\n0 ok add 1", GSet);
     assert_eq!(unknown_results.verdict(), Verdict::Unknown);
     // No operation succeeded, so the `stats` checker reports `Invalid`. That overrides the workload checker's
     // `Unknown`.
-    let invalid_results = check("0 invoke add 1\n0 info add 1", GSet);
+    let invalid_results = check_text("0 invoke add 1\n0 info add 1", GSet);
     assert_eq!(invalid_results.workload().verdict(), Verdict::Unknown);
     assert_eq!(invalid_results.verdict(), Verdict::Invalid);
     let text = invalid_results.explanation().unwrap();
@@ -51,7 +51,7 @@ fn overall_verdict_is_the_worst_of_all_checkers() {
     );
     assert!(text.starts_with("stats: no add succeeded"), "{text}");
 
-    let mut results = check(ECHO_HISTORY, Echo);
+    let mut results = check_text(ECHO_HISTORY, Echo);
     assert_eq!(results.verdict(), Verdict::Valid);
     results.attach("perf", value("{:valid? :unknown}"));
     assert_eq!(results.verdict(), Verdict::Unknown);
@@ -60,9 +60,9 @@ fn overall_verdict_is_the_worst_of_all_checkers() {
 #[test]
 fn malformed_history_has_unknown_verdict() {
     let well_formed = "0 invoke add 1\n1 invoke add 2\n0 fail add 1\n1 fail add 2";
-    assert_eq!(check(well_formed, GSet).verdict(), Verdict::Invalid);
+    assert_eq!(check_text(well_formed, GSet).verdict(), Verdict::Invalid);
     // Turn client 1 into client 0, which then invokes a second operation while its first is still pending.
-    let results = check(&well_formed.replace('1', "0"), GSet);
+    let results = check_text(&well_formed.replace('1', "0"), GSet);
     assert_eq!(results.verdict(), Verdict::Unknown);
     assert_eq!(results.findings()[0].operations, [1]);
     let text = results.explanation().unwrap();
@@ -73,8 +73,8 @@ fn malformed_history_has_unknown_verdict() {
 }
 
 #[test]
-fn stats_failure_notes_that_workload_is_valid() {
-    let results = check("0 invoke cas [0 [1 2]]\n0 fail cas [0 [1 2]]", LinKv);
+fn explanation_says_that_the_workload_is_valid_if_only_stats_is_invalid() {
+    let results = check_text("0 invoke cas [0 [1 2]]\n0 fail cas [0 [1 2]]", LinKv);
     assert_eq!(results.verdict(), Verdict::Invalid);
     let text = results.explanation().unwrap();
     assert!(
@@ -85,8 +85,8 @@ fn stats_failure_notes_that_workload_is_valid() {
 }
 
 #[test]
-fn alternate_format_is_indented() {
-    let text = format!("{:#}", check(ECHO_HISTORY, Echo));
+fn pretty_printed_results_are_indented() {
+    let text = format!("{:#}", check_text(ECHO_HISTORY, Echo));
     assert!(
         text.ends_with(",\n :workload {:valid? true, :errors ()},\n :valid? true}"),
         "{text}"
@@ -98,8 +98,8 @@ fn alternate_format_is_indented() {
 }
 
 #[test]
-fn only_fatal_checker_error_forces_unknown_verdict() {
-    let mut results = check("0 invoke txn []\n0 fail txn []", TxnListAppend);
+fn checker_error_makes_the_verdict_unknown_only_if_it_is_fatal() {
+    let mut results = check_text("0 invoke txn []\n0 fail txn []", TxnListAppend);
     // No operation succeeded, so the `stats` checker reports `Invalid`. Only a fatal error overrides that verdict.
     results.workload = Rc::new(CheckerError::new("odd"));
     assert_eq!(results.verdict(), Verdict::Invalid);
@@ -126,7 +126,7 @@ fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
     assert_eq!(missing_value_results.verdict(), Verdict::Unknown);
     let text = missing_value_results.explanation().unwrap();
     assert!(text.starts_with("interrupted after 1.5 s: "), "{text}");
-    assert_eq!(text.lines().count(), 1, "there is no other text");
+    assert_eq!(text.lines().count(), 1, "the explanation has only one line");
     assert!(
         missing_value_results.failures().is_empty() && missing_value_results.findings().is_empty()
     );

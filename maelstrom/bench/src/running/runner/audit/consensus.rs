@@ -98,8 +98,8 @@ impl ConsensusCheck {
     fn two_leaders_finding(&self, nodes: &[String]) -> Option<Finding> {
         let contested_terms = self.leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
         let (term, leaders) = contested_terms.clone().next()?;
-        let [a, b] = [0, 1].map(|rank| {
-            let (node, at) = leaders[rank];
+        let [a, b] = [0, 1].map(|position| {
+            let (node, at) = leaders[position];
             format!("{} (at {})", nodes[node], format_seconds(at))
         });
         Some(Finding {

@@ -20,7 +20,7 @@ const MAX_REQUESTS_PER_LINK: usize = 32;
 /// A request that was delivered but has not been answered.
 struct Request {
     id: u64,
-    at: Duration,
+    delivered_at: Duration,
     body: Body,
 }
 
@@ -44,7 +44,7 @@ impl WaitForGraph {
         if requests.len() < MAX_REQUESTS_PER_LINK {
             requests.push_back(Request {
                 id,
-                at,
+                delivered_at: at,
                 body: body.clone(),
             });
         }
@@ -74,12 +74,12 @@ impl WaitForGraph {
             .iter()
             .filter_map(|(link, requests)| Some((*link, requests.front()?)));
         let mut waits: BTreeMap<Link, &Request> = oldest_requests
-            .filter(|(_, request)| request.at + MIN_WAIT <= run.ended_at)
+            .filter(|(_, request)| request.delivered_at + MIN_WAIT <= run.ended_at)
             .collect();
         if waits.is_empty() {
             return None;
         }
-        let candidates = stuck_nodes(run);
+        let candidates = nodes_with_client_timeouts(run);
         // A node that keeps sending new messages is not blocked, even if some of its earlier requests are unanswered.
         let is_blocked = |node: &usize| {
             self.last_progress
@@ -95,7 +95,7 @@ impl WaitForGraph {
             let (request, [from, to]) = (waits[link], link.map(|node| &run.settings.nodes[node]));
             format!(
                 "{from} has waited since {} for {to} to answer {}",
-                format_seconds(request.at),
+                format_seconds(request.delivered_at),
                 short_excerpt(&request.body)
             )
         });
@@ -111,7 +111,7 @@ impl WaitForGraph {
 /// Returns the nodes that stopped answering some type of client request. Such a node let every request of that type
 /// time out, from some point after the last fault until the end of the run. These timeouts must span at least
 /// `MIN_WAIT`.
-fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
+fn nodes_with_client_timeouts(run: &CompletedRun<'_>) -> BTreeSet<usize> {
     let last_fault_end = run
         .faults
         .iter()
@@ -132,8 +132,8 @@ fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         if is_answered(completion) {
             unanswered.remove(&(node, &*invocation.f));
         } else if invocation.time >= last_fault_end && !NEVER_OK.contains(&&*invocation.f) {
-            let span = unanswered.entry((node, &*invocation.f));
-            span.or_insert((invocation.time, completion.time)).1 = completion.time;
+            let streak = unanswered.entry((node, &*invocation.f));
+            streak.or_insert((invocation.time, completion.time)).1 = completion.time;
         }
     }
     unanswered.retain(|_, (from, to)| *from + MIN_WAIT <= *to);

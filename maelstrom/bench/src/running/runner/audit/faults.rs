@@ -7,20 +7,22 @@ use super::{CompletedRun, Finding, WarningKind, format_seconds};
 pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
     let counts = run.fault_counts;
     // `dropped` counts the messages that partitions dropped, and `lost` counts the messages that were lost at random.
-    let kinds = [("partition", counts.dropped), ("loss", counts.lost)];
-    let untested_kinds = kinds.into_iter().filter(|(_, drop_count)| *drop_count == 0);
+    let drop_counts = [("partition", counts.dropped), ("loss", counts.lost)];
+    let untested_kinds = drop_counts
+        .into_iter()
+        .filter(|(_, drop_count)| *drop_count == 0);
     let findings = untested_kinds.filter_map(|(name, _)| {
-        let faults = || run.faults.iter().filter(|fault| fault.name == name);
+        let faults_of_kind = || run.faults.iter().filter(|fault| fault.name == name);
         Some(Finding {
             kind: WarningKind::UntestedFault,
             node: None,
-            count: faults().count() as u64,
+            count: faults_of_kind().count() as u64,
             // The text describes the first fault of this kind. The full warning puts a label before it, such as "1
             // fault that dropped nothing".
             text: format!(
                 "the {name} at {}. This run does not show that the nodes tolerate this kind of fault. Try another \
                  seed, or a shorter --nemesis-interval",
-                format_seconds(faults().next()?.from)
+                format_seconds(faults_of_kind().next()?.from)
             ),
         })
     });

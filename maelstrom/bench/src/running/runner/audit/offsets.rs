@@ -18,7 +18,7 @@ use crate::workload::Settings;
 /// are added to this time.
 ///
 /// The value cannot be much larger. At the request rate of the Fly.io challenges, the workload uses each key for only
-/// about a second. A longer allowance would cover all requests for the key, so none would be checked.
+/// about a second. A much larger value would excuse every reply about the key, leaving nothing to check.
 const FORWARDING_TIME: Duration = Duration::from_millis(100);
 
 /// How long a commit may take to reach the other nodes. Two network round trips are added to this time.
@@ -98,13 +98,13 @@ pub(super) struct OffsetCheck {
 impl OffsetCheck {
     pub fn new(settings: &Settings) -> OffsetCheck {
         // A single-node cluster needs no allowance. Otherwise add two round trips (four times the one-way latency).
-        let with_network_delay = |time: Duration| match settings.nodes.len() {
+        let allowance = |time: Duration| match settings.nodes.len() {
             1 => Duration::ZERO,
             _ => time.saturating_add(settings.latency.saturating_mul(4)),
         };
         OffsetCheck {
-            grace_period: with_network_delay(FORWARDING_TIME),
-            reordering_window: with_network_delay(REPLICATION_TIME),
+            grace_period: allowance(FORWARDING_TIME),
+            reordering_window: allowance(REPLICATION_TIME),
             pending: BTreeMap::new(),
             commits: BTreeMap::new(),
             regressions: BTreeMap::new(),

@@ -150,13 +150,13 @@ impl RetryCheck {
             .collect();
         for ((link, _), deliveries) in messages {
             // Ignore retries if the receiver was paused. The network delivers them, but the receiver cannot reply.
-            let was_paused = run.faults.iter().any(|fault| {
+            let was_receiver_paused = run.faults.iter().any(|fault| {
                 fault.name == "pause"
                     && fault.hits(&nodes[link[1]])
                     && fault.to >= deliveries.last_at
             });
-            if deliveries.repeats_until(run.ended_at)
-                && !was_paused
+            if deliveries.is_still_repeating_at(run.ended_at)
+                && !was_receiver_paused
                 && !deliveries.is_forwarded_request(&requests)
             {
                 by_link.entry(*link).or_default().push(deliveries);
@@ -203,7 +203,7 @@ impl Deliveries {
     fn is_forwarded_request(&self, requests: &[(Json, u32)]) -> bool {
         let message = self.json().unwrap_or_default();
         let content = payload(&message, &["msg_id"]);
-        let is_forwarded = |request: &Json| {
+        let matches_message = |request: &Json| {
             let mut data = payload(request, &["type", "msg_id"]);
             // Some requests have no data, for example a request to read a set. Match such a request by its type.
             if data.is_empty() {
@@ -211,13 +211,15 @@ impl Deliveries {
             }
             data.iter().all(|value| content.contains(value))
         };
-        let forwarded_requests = requests.iter().filter(|(request, _)| is_forwarded(request));
-        2 * forwarded_requests.map(|(_, count)| count).sum::<u32>() >= self.count
+        let matching_requests = requests
+            .iter()
+            .filter(|(request, _)| matches_message(request));
+        2 * matching_requests.map(|(_, count)| count).sum::<u32>() >= self.count
     }
 
     /// Returns whether the message was repeated often, and was still being repeated at `end`. The last delivery must be
     /// within three average retry intervals of `end`.
-    fn repeats_until(&self, end: Duration) -> bool {
+    fn is_still_repeating_at(&self, end: Duration) -> bool {
         let duration = self.last_at.saturating_sub(self.first_at);
         self.count >= MIN_DELIVERIES
             && duration >= MIN_RETRY_DURATION

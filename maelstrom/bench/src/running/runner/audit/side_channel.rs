@@ -38,8 +38,8 @@ pub(super) struct SideChannelCheck {
     /// `Request::entry_index`), but in a large cluster several nodes share the same entry. Only the first read per
     /// entry is checked, because each check scans all additions.
     checked_entries: BTreeSet<usize>,
-    count: u64,
-    first: Option<Leak>,
+    leak_count: u64,
+    first_leak: Option<Leak>,
 }
 
 /// A read that observed a write from outside the read's causal past.
@@ -148,8 +148,8 @@ impl SideChannelCheck {
             _ => None,
         };
         if let Some((value_description, write)) = leak {
-            self.count += 1;
-            self.first.get_or_insert(Leak {
+            self.leak_count += 1;
+            self.first_leak.get_or_insert(Leak {
                 node,
                 read: op.index,
                 value_description,
@@ -229,13 +229,13 @@ impl SideChannelCheck {
 
     /// Returns a warning that describes the first leak, or `None` if nothing leaked.
     pub fn finding(&self, history: &History, nodes: &[String]) -> Option<Finding> {
-        let leak = self.first.as_ref()?;
+        let leak = self.first_leak.as_ref()?;
         let (read, write) = (history.get(leak.read)?, history.get(leak.write.operation)?);
         let (reader, writer) = (&nodes[leak.node], &nodes[leak.write.node]);
         Some(Finding {
             kind: WarningKind::SideChannel,
             node: None,
-            count: self.count,
+            count: self.leak_count,
             text: format!(
                 "operation {} on {reader} at {} returned {}, but no chain of messages led to {reader} from the {} on \
                  {writer} at {} (operation {}). Unless {reader} guessed, the nodes share a file, a socket or \

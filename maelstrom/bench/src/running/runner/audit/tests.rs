@@ -31,10 +31,10 @@ fn warning_texts(findings: Vec<Finding>) -> Vec<String> {
 /// Returns the audit's warnings about omissions in a two-node run. An *omission* is something that should have happened
 /// but never did, such as a reply. The run's history is parsed from `text`, its entries are `spacing` apart, and the
 /// run ends at `end`.
-fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<String> {
+fn omissions(audit: &Audit, text: &str, spacing: Duration, end: Duration) -> Vec<String> {
     let entries = history(text);
     let history = History::new(entries.iter().cloned().map(|mut entry| {
-        entry.time = step * entry.index as u32;
+        entry.time = spacing * entry.index as u32;
         entry
     }));
     warning_texts(audit.omissions(&CompletedRun::new(
@@ -101,7 +101,7 @@ fn replaced_entry_is_reported_only_if_committed() {
 }
 
 #[test]
-fn log_tail_with_unknown_offset_is_not_reported() {
+fn log_tails_are_not_compared_if_their_offsets_are_unknown() {
     let states = [
         (0, r#"{"log":["a","b"],"committed":2}"#),
         (0, r#"{"log":["b","c"],"committed":3}"#),
@@ -183,7 +183,11 @@ fn listed_offset_must_be_highest_or_latest_commit() {
 
 /// Returns the warnings about a run in which `n0` sends a message to `n1` every second for 10 s. `body` builds each
 /// message from its number, and `is_answered` says whether `n1` replies. The run lasts `run_secs` seconds.
-fn repetition_warnings(body: impl Fn(u64) -> String, is_answered: bool, end: u64) -> Vec<String> {
+fn repetition_warnings(
+    body: impl Fn(u64) -> String,
+    is_answered: bool,
+    run_secs: u64,
+) -> Vec<String> {
     let mut audit = Audit::new(&settings(2));
     for id in 0..10 {
         audit.record_delivery(secs(id), Route::Peers { from: 0, to: 1 }, &body(id).into());
@@ -195,7 +199,7 @@ fn repetition_warnings(body: impl Fn(u64) -> String, is_answered: bool, end: u64
             );
         }
     }
-    omissions(&audit, "", ms(1), secs(end))
+    omissions(&audit, "", ms(1), secs(run_secs))
 }
 
 #[test]
@@ -247,9 +251,10 @@ fn request_cycle_is_deadlock_only_if_clients_time_out() {
             &r#"{"msg_id":1}"#.into(),
         );
     }
-    let warnings_for = |end: &str| {
-        let text =
-            format!("0 invoke add 1\n1 invoke add 2\n0 info add 1 :error :net-timeout\n1 {end}");
+    let warnings_for = |completion: &str| {
+        let text = format!(
+            "0 invoke add 1\n1 invoke add 2\n0 info add 1 :error :net-timeout\n1 {completion}"
+        );
         omissions(&audit, &text, secs(2), secs(10))
     };
     assert_eq!(
@@ -283,7 +288,7 @@ fn writes_must_become_readable_on_all_nodes() {
 /// `n0` acknowledges a write, and `fault_free_entries` history entries follow, 200 ms apart. Then a partition keeps
 /// `n1` from hearing the nodes in `blocked`. The reads on `n1` never see the write.
 #[test]
-fn replicated_write_must_be_readable_during_partition() {
+fn unreadable_write_is_allowed_only_if_partition_prevented_replication() {
     let is_reported = |fault_free_entries: usize, blocked: &str| {
         let text = format!(
             "0 invoke txn [[:w 1 7]]\n0 ok txn [[:w 1 7]]\n{}\
@@ -305,7 +310,7 @@ fn replicated_write_must_be_readable_during_partition() {
 /// A partition that dropped no message has not tested anything. The audit warns about this only if the nodes send
 /// messages to each other.
 #[test]
-fn untested_partition_is_reported_only_with_peer_traffic() {
+fn ineffective_partition_is_reported_only_if_nodes_exchange_messages() {
     let partition = "nemesis info start-partition :one\nnemesis info start-partition [:isolated {\"n1\" #{\"n0\"}}]";
     let mut audit = Audit::new(&settings(2));
     assert_eq!(omissions(&audit, partition, ms(1), secs(1)), [""; 0]);
@@ -371,7 +376,7 @@ fn unwritten_set_element_is_reported() {
 /// A transaction on `n0` writes 8 and then reads the same key. It may read 7 instead only if another transaction's
 /// write of 7 could have been applied in between. A write from another node can arrive at any time.
 #[test]
-fn missed_own_write_is_allowed_only_with_concurrent_write() {
+fn transaction_must_read_own_write_unless_another_write_intervenes() {
     let is_reported = |other: &str, read: &str| {
         let text = format!(
             "{other}\n0 invoke txn [[:w 1 8] [:r 1 nil]]\n0 ok txn [[:w 1 8] [:r 1 {read}]]"

@@ -29,8 +29,7 @@ const CONVERGENCE_TIME: Duration = Duration::from_secs(10);
 struct Write<'a> {
     node: &'a str,
     value: &'a Value,
-    /// The time of the acknowledgement.
-    at: Duration,
+    acknowledged_at: Duration,
 }
 
 /// The number of reads that missed a write, and a description of the first such read.
@@ -48,7 +47,7 @@ impl MissedReads {
                 write.node,
                 write.value.words(),
                 key.words(),
-                format_seconds(write.at),
+                format_seconds(write.acknowledged_at),
                 format_seconds(read_at)
             );
         }
@@ -65,33 +64,35 @@ struct ReadSummary {
     saw_remote_write: bool,
     /// Reads of keys that had been written on this node. Every such read is recorded as a possible miss. The field is
     /// used only if `saw_any_write` stays false, in which case all of these reads really missed a write.
-    local_misses: MissedReads,
+    possible_local_misses: MissedReads,
     /// Reads of keys that had been written on another node at least `REPLICATION_TIME` earlier. These are possible
     /// misses too. The field is used only if `saw_remote_write` stays false.
-    remote_misses: MissedReads,
+    possible_remote_misses: MissedReads,
     /// Reads that returned nothing at least `CONVERGENCE_TIME` after a write to the key.
     overdue_misses: MissedReads,
 }
 
 pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
-    let readers = summarize_reads(run);
+    let summaries = summarize_reads(run);
     let nodes = run.settings.nodes.iter().enumerate();
     let findings = nodes.filter_map(|(node, name)| {
-        let reader = readers.get(name.as_str())?;
-        let (misses, summary) =
-            if !reader.saw_any_write && reader.local_misses.count >= MIN_MISSED_READS {
+        let summary = summaries.get(name.as_str())?;
+        let (misses, problem) =
+            if !summary.saw_any_write && summary.possible_local_misses.count >= MIN_MISSED_READS {
                 (
-                    &reader.local_misses,
+                    &summary.possible_local_misses,
                     format!("no read on {name} ever saw a write of another transaction"),
                 )
-            } else if !reader.saw_remote_write && reader.remote_misses.count >= MIN_MISSED_READS {
+            } else if !summary.saw_remote_write
+                && summary.possible_remote_misses.count >= MIN_MISSED_READS
+            {
                 (
-                    &reader.remote_misses,
+                    &summary.possible_remote_misses,
                     format!("no read on {name} ever saw a write from another node"),
                 )
-            } else if reader.overdue_misses.count > 0 {
+            } else if summary.overdue_misses.count > 0 {
                 (
-                    &reader.overdue_misses,
+                    &summary.overdue_misses,
                     format!("a key was still empty on {name} long after a write"),
                 )
             } else {
@@ -101,14 +102,14 @@ pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
             kind: WarningKind::UnreadableWrites,
             node: Some(node),
             count: misses.count,
-            text: format!("{summary}: {}", misses.first_example),
+            text: format!("{problem}: {}", misses.first_example),
         })
     });
     findings.collect()
 }
 
 fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary> {
-    let mut readers: BTreeMap<&str, ReadSummary> = BTreeMap::new();
+    let mut summaries: BTreeMap<&str, ReadSummary> = BTreeMap::new();
     let fault_free = &fault_free_intervals(run);
     // `origins` maps each write, identified by key and value, to the node that the client sent it to. For each key,
     // `first_writes` holds the first write that each node acknowledged.
@@ -130,7 +131,7 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary>
         if transaction.kind != Kind::Ok {
             continue;
         }
-        let reader = readers.entry(node).or_default();
+        let summary = summaries.entry(node).or_default();
         let written_keys: BTreeSet<&Value> = writes.clone().map(|write| write.key).collect();
         for read in micro_ops(transaction).filter(|micro_op| micro_op.is_read) {
             // Skip keys that this transaction writes, because its own write may hide the writes of other transactions.
@@ -138,31 +139,35 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary>
                 continue;
             }
             let values = read_values(read.value);
-            reader.saw_any_write |= !values.is_empty();
-            reader.saw_remote_write = reader.saw_remote_write
+            summary.saw_any_write |= !values.is_empty();
+            summary.saw_remote_write = summary.saw_remote_write
                 || values.iter().any(|value| {
                     origins
                         .get(&(read.key, value))
                         .is_some_and(|origin| *origin != node)
                 });
-            let at = invocation.time;
+            let read_at = invocation.time;
             let earlier_writes = first_writes.get(read.key).into_iter().flatten();
-            let writes_older_than = |age: Duration| {
-                earlier_writes
-                    .clone()
-                    .filter(move |write| had_time_to_propagate(run, fault_free, write.at, at, age))
+            let writes_older_than = |min_age: Duration| {
+                earlier_writes.clone().filter(move |write| {
+                    had_time_to_propagate(run, fault_free, write.acknowledged_at, read_at, min_age)
+                })
             };
             if let Some(write) = writes_older_than(Duration::ZERO).find(|write| write.node == node)
             {
-                reader.local_misses.add(read.key, *write, node, at);
+                summary
+                    .possible_local_misses
+                    .add(read.key, *write, node, read_at);
             }
             if let Some(write) =
                 writes_older_than(REPLICATION_TIME).find(|write| write.node != node)
             {
-                reader.remote_misses.add(read.key, *write, node, at);
+                summary
+                    .possible_remote_misses
+                    .add(read.key, *write, node, read_at);
             }
             if let Some(write) = writes_older_than(CONVERGENCE_TIME).find(|_| values.is_empty()) {
-                reader.overdue_misses.add(read.key, *write, node, at);
+                summary.overdue_misses.add(read.key, *write, node, read_at);
             }
         }
         for micro_op in writes {
@@ -171,12 +176,12 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary>
                 key_writes.push(Write {
                     node,
                     value: micro_op.value,
-                    at: transaction.time,
+                    acknowledged_at: transaction.time,
                 });
             }
         }
     }
-    readers
+    summaries
 }
 
 /// Returns the intervals in which no fault prevents replication, in chronological order. A partition counts as a fault
@@ -201,31 +206,31 @@ fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
     intervals
 }
 
-/// Returns whether a write had enough time to propagate before a read. The required time is `age` plus two round trips,
-/// and no fault may be active during that time. Returns `false` if a node was killed in between, because the kill may
-/// have erased the write.
+/// Returns whether a write had enough time to propagate before a read. The required time is `min_age` plus two round
+/// trips, and no fault may be active during that time. Returns `false` if a node was killed in between, because the
+/// kill may have erased the write.
 fn had_time_to_propagate(
     run: &CompletedRun<'_>,
     fault_free: &[Range<Duration>],
     written_at: Duration,
     read_at: Duration,
-    age: Duration,
+    min_age: Duration,
 ) -> bool {
-    let required_time = age.saturating_add(run.settings.latency.saturating_mul(4));
+    let required_time = min_age.saturating_add(run.settings.latency.saturating_mul(4));
     let is_long_enough = |from: Duration, to: Duration| {
         to.min(read_at).saturating_sub(from.max(written_at)) > required_time
     };
-    let was_killed = || {
+    let was_any_node_killed = || {
         run.faults
             .iter()
             .any(|fault| fault.name == "kill" && fault.overlaps(written_at, read_at))
     };
-    // `age` is zero if the read is on the node that executed the write. Such a read needs no replication, so faults
+    // `min_age` is zero if the read is on the node that executed the write. Such a read needs no replication, so faults
     // other than kills do not matter.
     is_long_enough(written_at, read_at)
-        && (age.is_zero()
+        && (min_age.is_zero()
             || fault_free
                 .iter()
                 .any(|interval| is_long_enough(interval.start, interval.end)))
-        && !was_killed()
+        && !was_any_node_killed()
 }

@@ -32,7 +32,7 @@ const MAX_LISTS: usize = 12;
 
 /// The check reads at most this many `lin-kv` keys, and picks the newest ones. The *adversary*, a nemesis that also
 /// acts as a client, uses two keys.
-const MAX_KEYS: usize = 2;
+const MAX_LIN_KV_KEYS: usize = 2;
 
 /// The writes that have been made so far.
 pub(super) struct Ledger {
@@ -187,7 +187,7 @@ impl Ledger {
                 .iter()
                 .map(|(key, writes)| log_query(*key, writes))
                 .collect(),
-            DataKind::Keys => recent_keys(MAX_KEYS)
+            DataKind::Keys => recent_keys(MAX_LIN_KV_KEYS)
                 .iter()
                 .map(|(key, writes)| {
                     // Use only the last acknowledged write, because it overwrote the earlier values. A compare-and-set

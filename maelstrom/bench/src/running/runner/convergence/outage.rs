@@ -82,12 +82,15 @@ impl Outage {
         let mut rng = seed.stream("outages");
         let seconds = PARTITION_SECONDS
             .choose(&mut rng)
-            .expect("there are lengths");
-        let length = Duration::from_secs(*seconds);
+            .expect("there are partition durations");
+        let partition_duration = Duration::from_secs(*seconds);
         let mut choices = vec![Outage::Lag];
         if survives_partitions {
-            choices.extend([Outage::Partition(length); 3]);
-            choices.extend([Outage::Deaf(length), Outage::Mute(length)]);
+            choices.extend([Outage::Partition(partition_duration); 3]);
+            choices.extend([
+                Outage::Deaf(partition_duration),
+                Outage::Mute(partition_duration),
+            ]);
         }
         if survives_kills {
             choices.extend([Outage::Restart; 3]);
@@ -141,8 +144,11 @@ impl ConvergenceCheck<'_, '_> {
             }
             let minority = self.choose_minority(outage, &mut rng);
             match outage {
-                Outage::Partition(length) | Outage::Deaf(length) | Outage::Mute(length) => {
-                    self.inject_partition(outage, &minority, length).await?;
+                Outage::Partition(partition_duration)
+                | Outage::Deaf(partition_duration)
+                | Outage::Mute(partition_duration) => {
+                    self.inject_partition(outage, &minority, partition_duration)
+                        .await?;
                 }
                 Outage::Lag => self.inject_lag().await?,
                 Outage::Restart => self.inject_restart(&minority).await?,
@@ -196,7 +202,7 @@ impl ConvergenceCheck<'_, '_> {
         &mut self,
         outage: Outage,
         minority: &[usize],
-        length: Duration,
+        partition_duration: Duration,
     ) -> Result<()> {
         let (started_at, first_key) = (self.run.now(), self.ledger.next_key());
         let majority = self.other_nodes(minority);
@@ -209,20 +215,20 @@ impl ConvergenceCheck<'_, '_> {
         // lacks.
         let mut wait = self.begin_wait(self.stall_timeout);
         self.write_on(&self.nodes.clone(), &mut wait).await?;
-        self.run.idle_until(started_at + length).await?;
+        self.run.idle_until(started_at + partition_duration).await?;
         drop(cut);
         let now = self.run.now();
         // Allow extra time for recovery. With exponential backoff, a node's next retry can be delayed for as long as
         // the partition lasted.
         self.stall_timeout = self.stall_timeout.max(STALL_TIMEOUT + (now - started_at));
-        let when = format!(
+        let when_phrase = format!(
             "after a partition in which {} for {} s",
             outage.describe(&self.names_of(minority)),
             (now - started_at).as_secs()
         );
         // The ledger records the writes so far. Its queries read back the acknowledged writes, starting at `first_key`.
         self.await_recovery(
-            &RecoveryPhase::new(now, when),
+            &RecoveryPhase::new(now, when_phrase),
             self.ledger.queries(first_key),
         )
         .await
@@ -243,8 +249,8 @@ impl ConvergenceCheck<'_, '_> {
             WaitOutcome::Succeeded(timing) => Some(timing.at + timing.duration - started_at),
             WaitOutcome::Unfinished => None,
             WaitOutcome::Failed(stall_time, failure) => {
-                let when = format!("while {}", outage.describe(&minority));
-                let discrepancy = failure.describe(stall_time, &when, self.node_names());
+                let when_phrase = format!("while {}", outage.describe(&minority));
+                let discrepancy = failure.describe(stall_time, &when_phrase, self.node_names());
                 self.report(WarningKind::UnavailableMajority, 1, &discrepancy.text);
                 None
             }
@@ -282,12 +288,12 @@ impl ConvergenceCheck<'_, '_> {
             let text = format!("while {description} after the run, {}", first.text);
             self.report(WarningKind::EndlessRetry, first.count, &text);
         }
-        let when = format!(
+        let when_phrase = format!(
             "after {} s in which {description}",
             (now - started_at).as_secs()
         );
         self.await_recovery(
-            &RecoveryPhase::new(now, when),
+            &RecoveryPhase::new(now, when_phrase),
             self.ledger.queries(first_key),
         )
         .await
@@ -305,11 +311,11 @@ impl ConvergenceCheck<'_, '_> {
             }
         }
         self.run.await_calls().await?;
-        let when = format!(
+        let when_phrase = format!(
             "after {}",
             Outage::Restart.describe(&self.names_of(minority))
         );
-        let phase = RecoveryPhase::new(self.run.now(), when);
+        let phase = RecoveryPhase::new(self.run.now(), when_phrase);
         // Commit the offsets right after the restarted nodes have replied to `init`. A `send` at this point would
         // prompt the nodes to repair their logs, but a commit does not.
         let mut queries = self.commit_offsets(offsets).await?;

@@ -31,22 +31,22 @@ impl QueryState {
     /// If `allows_redirects` is true, a node may *redirect*: it refuses the query because another node, such as the
     /// leader, is responsible. A redirecting node is omitted from the result once another node has answered completely.
     fn pending_nodes(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
-        let is_served = nodes.iter().any(|node| self.query.deficit(*node).is_some());
+        let has_any_node_answered = nodes.iter().any(|node| self.query.deficit(*node).is_some());
         let is_redirecting = |node: usize| {
             allows_redirects
-                && is_served
+                && has_any_node_answered
                 && self
                     .failed_requests
                     .get(&node)
                     .is_some_and(RequestResult::may_be_redirect)
         };
-        let is_complete = nodes.iter().any(|node| self.is_complete_on(*node));
+        let is_any_answer_complete = nodes.iter().any(|node| self.is_complete_on(*node));
         nodes
             .iter()
             .copied()
             // Until some node has answered completely, keep querying the redirecting nodes too. One of them may have
             // become the leader since it refused.
-            .filter(|node| !(is_complete && is_redirecting(*node)))
+            .filter(|node| !(is_any_answer_complete && is_redirecting(*node)))
             .filter(|node| !self.is_complete_on(*node))
             .collect()
     }
@@ -69,14 +69,14 @@ impl QueryState {
             .query
             .deficit(node)
             .context("an answer has a deficit")?;
-        let is_progress = self
+        let is_new_minimum = self
             .lowest_deficit
             .get(&node)
             .is_none_or(|lowest| deficit < *lowest);
-        if is_progress {
+        if is_new_minimum {
             self.lowest_deficit.insert(node, deficit);
         }
-        Ok(is_progress)
+        Ok(is_new_minimum)
     }
 }
 
@@ -160,11 +160,12 @@ impl ConvergenceCheck<'_, '_> {
             let lagging_node = pending.iter().find(|node| {
                 !state.failed_requests.contains_key(node) && state.query.deficit(**node).is_some()
             });
-            let is_explained = self.data_kind.allows_redirects() && lagging_node.is_some();
+            let are_redirects_expected =
+                self.data_kind.allows_redirects() && lagging_node.is_some();
             let failures: Vec<RequestResult> = pending
                 .iter()
                 .filter_map(|node| state.failed_requests.remove(node))
-                .filter(|result| !(is_explained && result.may_be_redirect()))
+                .filter(|result| !(are_redirects_expected && result.may_be_redirect()))
                 .collect();
             if !failures.is_empty() {
                 return Ok(Failure::RequestsFailed("read", failures));

@@ -30,11 +30,11 @@ const MIN_REQUESTS_WITH_REDIRECTS: u64 = 32;
 /// Refusals are reported only if the examined part of the history is at least this long. This limit excludes the short
 /// runs of a swarm test (a search over many randomized runs). A correct node may shed load under the request rates and
 /// latencies of those runs.
-const MIN_WINDOW: Duration = Duration::from_secs(8);
+const MIN_EXAMINED_DURATION: Duration = Duration::from_secs(8);
 
 /// To confirm a high refusal rate, the check sends requests to the idle cluster. Each node gets this many requests of
 /// each kind.
-const IDLE_SAMPLE_COUNT: usize = 16;
+const IDLE_REQUESTS_PER_KIND: usize = 16;
 
 /// If every node accepts this many writes during a period without refusals, the check concludes that the nodes never
 /// redirect clients. The other explanation would be that every node was the leader in turn, but so many leader changes
@@ -83,7 +83,11 @@ impl Tally {
 
     /// Returns a description of the failures if their rate is too high. `data_kind` is the kind of data that the
     /// workload stores, such as a set or a counter.
-    fn describe_excess_failures(&self, data_kind: DataKind, names: &[String]) -> Option<String> {
+    fn describe_excess_failures(
+        &self,
+        data_kind: DataKind,
+        node_names: &[String],
+    ) -> Option<String> {
         if !data_kind.allows_redirects() {
             let is_mostly_failing = |request_counts: &RequestCounts| {
                 request_counts.total >= MIN_REQUESTS
@@ -95,24 +99,24 @@ impl Tally {
                 .find(|(_, request_counts)| is_mostly_failing(request_counts))?;
             return Some(format!(
                 "{} refused or ignored {} of {} {function} requests",
-                names[*node], request_counts.failed, request_counts.total
+                node_names[*node], request_counts.failed, request_counts.total
             ));
         }
         // Clients do not follow redirects. In a correct cluster with one leader, or with one owner per key, exactly one
         // node can serve each request. The per-node success rates therefore add up to 1. The overall success rate would
         // be misleading, because the `lin-kv` workload can send most requests to one node.
-        let success_rate_sum: f64 = (0..names.len())
+        let success_rate_sum: f64 = (0..node_names.len())
             .map(|node| self.counts_for(|index| index == node).success_rate())
             .sum();
         let RequestCounts { failed, total } = self.counts_for(|_| true);
-        (total >= MIN_REQUESTS * names.len() as u64 && success_rate_sum < 0.5)
+        (total >= MIN_REQUESTS * node_names.len() as u64 && success_rate_sum < 0.5)
             .then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
     }
 
-    /// Sums the counts of all nodes for which `includes` returns true.
-    fn counts_for(&self, includes: impl Fn(usize) -> bool) -> RequestCounts {
+    /// Sums the counts of all nodes for which `includes_node` returns true.
+    fn counts_for(&self, includes_node: impl Fn(usize) -> bool) -> RequestCounts {
         let mut sum = RequestCounts::default();
-        for (_, request_counts) in self.0.iter().filter(|((node, _), _)| includes(*node)) {
+        for (_, request_counts) in self.0.iter().filter(|((node, _), _)| includes_node(*node)) {
             sum.failed += request_counts.failed;
             sum.total += request_counts.total;
         }
@@ -166,7 +170,8 @@ impl<'h> ConvergenceCheck<'h, '_> {
     /// of the run, because an election may be in progress. If any reply arrived after its timeout (`has_late_replies`),
     /// the nodes may just be slow, so requests that timed out are ignored too.
     pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
-        let is_long_enough = self.run.plan.settings.time_limit >= RECOVERY_PERIOD + MIN_WINDOW;
+        let is_long_enough =
+            self.run.plan.settings.time_limit >= RECOVERY_PERIOD + MIN_EXAMINED_DURATION;
         if self.last_fault_end.is_some() || !is_long_enough {
             return None;
         }
@@ -201,7 +206,7 @@ impl<'h> ConvergenceCheck<'h, '_> {
             .idle_until(self.run.now() + RECOVERY_PERIOD)
             .await?;
         let (nodes, mut tally) = (self.nodes.clone(), Tally::default());
-        for _ in 0..IDLE_SAMPLE_COUNT {
+        for _ in 0..IDLE_REQUESTS_PER_KIND {
             let mut wait = self
                 .begin_wait(self.stall_timeout)
                 .with_timeout(RECOVERY_PERIOD);

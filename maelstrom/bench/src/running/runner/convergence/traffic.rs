@@ -52,9 +52,9 @@ impl TrafficCounts {
     }
 
     /// Returns the number of messages sent in the window that starts at `first_second` and lasts for `window_secs`.
-    pub(super) fn count(&self, first_second: u64, seconds: u64) -> u64 {
+    pub(super) fn count(&self, first_second: u64, window_secs: u64) -> u64 {
         let counts = self.by_second.iter().skip(first_second as usize);
-        counts.take(seconds as usize).sum()
+        counts.take(window_secs as usize).sum()
     }
 
     /// Returns the node that has sent the most messages since the last call, and resets the per-node counts. That node
@@ -69,7 +69,7 @@ impl TrafficCounts {
     /// Compares three consecutive windows, starting at `first_second`. If the traffic grew from each window to the
     /// next, returns the rates of the first and the last window, in messages per second. Returns `None` otherwise, or
     /// if the last rate is below `MIN_REPORTED_RATE`.
-    fn growth(&self, first_second: u64, window_secs: u64) -> Option<[u64; 2]> {
+    fn rates_if_growing(&self, first_second: u64, window_secs: u64) -> Option<[u64; 2]> {
         let counts =
             [0, 1, 2].map(|window| self.count(first_second + window * window_secs, window_secs));
         let is_growing = counts
@@ -95,7 +95,7 @@ impl ConvergenceCheck<'_, '_> {
         if self
             .run
             .traffic_counts
-            .growth(first_second, SHORT_WINDOW_SECS)
+            .rates_if_growing(first_second, SHORT_WINDOW_SECS)
             .is_none()
         {
             return Ok(());
@@ -104,7 +104,7 @@ impl ConvergenceCheck<'_, '_> {
         if let Some([first_rate, last_rate]) = self
             .run
             .traffic_counts
-            .growth(first_second, LONG_WINDOW_SECS)
+            .rates_if_growing(first_second, LONG_WINDOW_SECS)
         {
             let text = format!(
                 "in {} s without a request or a fault, the nodes' traffic grew from {first_rate} to {last_rate} messages per second",

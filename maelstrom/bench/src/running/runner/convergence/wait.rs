@@ -26,11 +26,11 @@ const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 /// The initial request timeout on a network with low latency. A request that is dropped during an election blocks its
 /// round until the timeout expires. With a long timeout, that one request would dominate the measured recovery time.
-const MIN_TIMEOUT: Duration = Duration::from_secs(1);
+const MIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum request timeout. The timeout doubles whenever a reply is *late*, that is, arrives after its request has
 /// timed out. This keeps the check from mistaking a slow node for an unresponsive one.
-const MAX_TIMEOUT: Duration = Duration::from_secs(30);
+const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A wait ends after this multiple of `stall_timeout`, even if the cluster is still making progress.
 const WAIT_LIMIT_FACTOR: u32 = 5;
@@ -152,15 +152,18 @@ pub(super) struct Wait {
     last_progress_at: Duration,
     /// The time without progress after which the wait fails.
     stall_timeout: Duration,
-    timeout: Duration,
+    request_timeout: Duration,
     /// The total number of late replies as of the previous round of requests.
     late_reply_count: u64,
 }
 
 impl Wait {
     /// Sets the initial request timeout.
-    pub fn with_timeout(self, timeout: Duration) -> Wait {
-        Wait { timeout, ..self }
+    pub fn with_timeout(self, request_timeout: Duration) -> Wait {
+        Wait {
+            request_timeout,
+            ..self
+        }
     }
 
     pub fn record_progress(&mut self, now: Duration) {
@@ -184,7 +187,7 @@ impl ConvergenceCheck<'_, '_> {
             started_at: now,
             last_progress_at: now,
             stall_timeout,
-            timeout: MIN_TIMEOUT.max(self.run.plan.latency.mean() * 10),
+            request_timeout: MIN_REQUEST_TIMEOUT.max(self.run.plan.latency.mean() * 10),
             late_reply_count: self.late_reply_count(),
         }
     }
@@ -206,7 +209,7 @@ impl ConvergenceCheck<'_, '_> {
         let mut results = Vec::new();
         for batch in requests.chunks(batch_size) {
             let started_at = self.run.now();
-            self.run.rules.timeout = wait.timeout;
+            self.run.rules.timeout = wait.request_timeout;
             let mut responses = Vec::new();
             for (node, request) in batch {
                 let (sender, response) = channel();
@@ -227,7 +230,7 @@ impl ConvergenceCheck<'_, '_> {
         // A late reply counts as progress: the node is slow, or is working through a backlog.
         let late_reply_count = self.late_reply_count();
         if std::mem::replace(&mut wait.late_reply_count, late_reply_count) < late_reply_count {
-            wait.timeout = (wait.timeout * 2).min(MAX_TIMEOUT);
+            wait.request_timeout = (wait.request_timeout * 2).min(MAX_REQUEST_TIMEOUT);
             wait.record_progress(self.run.now());
         }
         Ok(results)

@@ -42,7 +42,7 @@ impl ConvergenceCheck<'_, '_> {
         stall_timeout: Duration,
     ) -> Result<WaitOutcome> {
         let mut wait = self.begin_wait(stall_timeout);
-        let mut served_nodes = BTreeSet::new();
+        let mut accepting_nodes = BTreeSet::new();
         let mut first_redirect_timing: Option<SuccessTiming> = None;
         let mut is_first_round = true;
         loop {
@@ -50,12 +50,13 @@ impl ConvergenceCheck<'_, '_> {
             // A refusal counts as a redirect only if another node accepts a write in the same round. So if redirects
             // are allowed, each round also includes the nodes that have already accepted a write.
             let mut targets = nodes.to_vec();
-            targets
-                .retain(|node| self.data_kind.allows_redirects() || !served_nodes.contains(node));
+            targets.retain(|node| {
+                self.data_kind.allows_redirects() || !accepting_nodes.contains(node)
+            });
             let mut round = self.write_on(&targets, &mut wait).await?;
             let now = self.run.now();
             for node in &round.served {
-                if served_nodes.insert(*node) {
+                if accepting_nodes.insert(*node) {
                     wait.record_progress(now);
                 }
             }
@@ -67,14 +68,14 @@ impl ConvergenceCheck<'_, '_> {
             self.all_nodes_accept_writes |= round.served.len() == self.nodes.len();
             round
                 .failed
-                .retain(|result| !served_nodes.contains(&result.node));
+                .retain(|result| !accepting_nodes.contains(&result.node));
             if round.failed.is_empty() {
                 return Ok(WaitOutcome::Succeeded(timing));
             }
             // Trust redirects only if they occur in two consecutive rounds. The writes of a round are sent one at a
             // time, so an election may end in the middle of a round. Nodes that refused because there was no leader yet
             // would then seem to have redirected.
-            if !self.is_redirected(&round) {
+            if !self.may_be_redirects(&round) {
                 first_redirect_timing = None;
             } else if let Some(first) = first_redirect_timing.replace(timing) {
                 return Ok(WaitOutcome::Succeeded(first));
@@ -97,7 +98,7 @@ impl ConvergenceCheck<'_, '_> {
     /// Returns whether all failures in a round may be redirects. At least one node must have accepted the write. If
     /// several nodes accepted it, `all_nodes_accept_writes` must also be false: a program that has ever accepted writes
     /// on all nodes at once does not use redirects.
-    fn is_redirected(&self, round: &WriteRound) -> bool {
+    fn may_be_redirects(&self, round: &WriteRound) -> bool {
         let is_plausible = match round.served.len() {
             0 => false,
             1 => true,

@@ -268,7 +268,7 @@ mod tests {
 
     /// Maelstrom quotes only the last 32 lines of stderr. Here, the panic message comes before those lines.
     #[test]
-    fn early_error_is_read_from_node_log() {
+    fn error_missing_from_quoted_stderr_is_found_in_node_log() {
         let log = format!(
             "panic: nil map\n\n{}",
             "main.handle()\n\t/n.go:9\n".repeat(40)
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_gnuplot_is_reported_unless_run_is_invalid() {
+    fn missing_gnuplot_is_reported_only_for_unknown_verdict() {
         let results = include_str!("logs/no-gnuplot.edn");
         let failure = |text: &str| MaelstromFailure::of_results(&edn::parse(text).unwrap());
         let expected = harness_failure("Maelstrom cannot run gnuplot: install it and try again");
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn workload_checker_error_is_ignored_unless_out_of_memory() {
+    fn workload_checker_error_is_harness_failure_only_if_out_of_memory() {
         let results = r#"{:perf {:valid? true}, :valid? :unknown,
             :workload {:valid? :unknown, :error {:via [{:type java.lang.ClassCastException, :message "no order"}]}}}"#;
         let failure = |text: &str| MaelstromFailure::of_results(&edn::parse(text).unwrap());

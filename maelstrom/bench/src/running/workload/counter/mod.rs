@@ -48,7 +48,7 @@ impl Workload for GCounter {
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
-        vec![probe(access)]
+        vec![probe_operation(access)]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
@@ -97,7 +97,7 @@ impl Workload for PnCounter {
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
-        vec![probe(access)]
+        vec![probe_operation(access)]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
@@ -125,7 +125,7 @@ const CALLS: CallTable = CallTable(&[
 /// Converts a *probe* into a counter operation. A probe is a read or write that the adversary (a nemesis) sends in
 /// addition to the regular load. A write becomes an `add` whose delta is positive, and therefore valid in both
 /// workloads.
-fn probe(access: Access) -> Invocation {
+fn probe_operation(access: Access) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),
         Access::Write(_, value) => Invocation::new("add", 1 + value % 4),
@@ -135,7 +135,7 @@ fn probe(access: Access) -> Invocation {
 /// Returns the phases of a run. The main phase mixes reads with additions, whose deltas are in `delta_min..=4`. In the
 /// final phase, every client thread reads once.
 fn phases(settings: &Settings, delta_min: i32) -> Phases {
-    let stream = move |rng: &mut ChaCha8Rng| {
+    let next_operation = move |rng: &mut ChaCha8Rng| {
         loop {
             if rng.random() {
                 return Invocation::new("read", Value::Nil);
@@ -146,5 +146,5 @@ fn phases(settings: &Settings, delta_min: i32) -> Phases {
             }
         }
     };
-    phases_with_final_reads(settings, stream)
+    phases_with_final_reads(settings, next_operation)
 }

@@ -52,10 +52,10 @@ impl Workload for Echo {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        let stream = |rng: &mut ChaCha8Rng| {
+        let generate_invocation = |rng: &mut ChaCha8Rng| {
             Invocation::new("echo", format!("Please echo {}", rng.random_range(0..128)))
         };
-        Phases::main(Stagger::new(settings.rate, EachThread(stream)))
+        Phases::main(Stagger::new(settings.rate, EachThread(generate_invocation)))
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {

@@ -152,8 +152,8 @@ pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
 /// sampling.
 fn sample_units(rng: &mut ChaCha8Rng) -> u64 {
     let uniform: f64 = rng.random();
-    let truncated_mass = MAX_UNITS.powf(-TAIL_EXPONENT);
-    (1.0 - uniform * (1.0 - truncated_mass))
+    let probability_above_max = MAX_UNITS.powf(-TAIL_EXPONENT);
+    (1.0 - uniform * (1.0 - probability_above_max))
         .powf(-1.0 / TAIL_EXPONENT)
         .ceil()
         .min(MAX_UNITS) as u64
@@ -161,10 +161,13 @@ fn sample_units(rng: &mut ChaCha8Rng) -> u64 {
 
 /// Returns the mean of [`sample_units`], computed as the sum of P(size > n) over n = 0, 1, 2, ….
 fn mean_units() -> f64 {
-    let truncated_mass = MAX_UNITS.powf(-TAIL_EXPONENT);
+    let probability_above_max = MAX_UNITS.powf(-TAIL_EXPONENT);
     let probability_above = |units: u64| match units {
         0 => 1.0,
-        _ => ((units as f64).powf(-TAIL_EXPONENT) - truncated_mass) / (1.0 - truncated_mass),
+        _ => {
+            ((units as f64).powf(-TAIL_EXPONENT) - probability_above_max)
+                / (1.0 - probability_above_max)
+        }
     };
     (0..MAX_UNITS as u64).map(probability_above).sum()
 }

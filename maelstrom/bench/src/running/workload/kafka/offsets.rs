@@ -45,13 +45,13 @@ impl OffsetTracker {
     fn record_progress(&mut self, key: Key, update: KeyProgress) {
         let highest = self.highest.entry(key.clone()).or_insert(-1);
         *highest = (*highest).max(update.sent).max(update.polled);
-        let unseen = self.unseen.entry(key.clone()).or_insert(KeyProgress {
+        let progress = self.unseen.entry(key.clone()).or_insert(KeyProgress {
             sent: -1,
             polled: -1,
         });
-        unseen.sent = unseen.sent.max(update.sent);
-        unseen.polled = unseen.polled.max(update.polled);
-        if unseen.polled >= unseen.sent {
+        progress.sent = progress.sent.max(update.sent);
+        progress.polled = progress.polled.max(update.polled);
+        if progress.polled >= progress.sent {
             self.unseen.remove(&key);
         }
     }
@@ -59,8 +59,8 @@ impl OffsetTracker {
 
 /// Returns the highest offset of each key in `operation`. The list is empty if the operation did not succeed, or if its
 /// name is not `operation_name`.
-pub(super) fn highest_offsets(operation: &Operation, f: &str) -> Vec<(Key, i64)> {
-    if operation.kind != Kind::Ok || operation.f != f {
+pub(super) fn highest_offsets(operation: &Operation, operation_name: &str) -> Vec<(Key, i64)> {
+    if operation.kind != Kind::Ok || operation.f != operation_name {
         return Vec::new();
     }
     let micro_ops = operation.value.as_seq().unwrap_or_default().iter();
@@ -75,11 +75,11 @@ fn highest_offsets_in_micro_op(micro_op: &[Value]) -> Vec<(Key, i64)> {
     match micro_op {
         [_, key, pair] => parse_key(key).zip(offset(pair)).into_iter().collect(),
         [_, Value::Map(logs)] => {
-            let log = |(key, log): (&Value, &Value)| {
+            let key_and_highest_offset = |(key, log): (&Value, &Value)| {
                 let highest = log.as_seq()?.iter().filter_map(offset).max();
                 parse_key(key).zip(highest)
             };
-            logs.iter().filter_map(log).collect()
+            logs.iter().filter_map(key_and_highest_offset).collect()
         }
         _ => Vec::new(),
     }
@@ -122,7 +122,7 @@ mod tests {
     /// each `assign` in the final phase lists all keys.
     #[test]
     fn tracked_keys_match_maelstrom_histories() {
-        let (mut unseen_assigns, mut final_assigns) = (0, 0);
+        let (mut checked_unseen_lists, mut checked_final_assigns) = (0, 0);
         for (name, history) in golden_histories() {
             let mut offsets = OffsetTracker::default();
             for operation in history.iter() {
@@ -136,16 +136,16 @@ mod tests {
                     });
                     let expected = Value::Map(expected.collect());
                     assert_eq!(*unseen, expected, "{name}, {operation:?}");
-                    unseen_assigns += 1;
+                    checked_unseen_lists += 1;
                 }
                 if invocation_field("seek-to-beginning?").is_some() {
                     let expected = offsets.highest.keys().map(Key::to_string);
                     assert_eq!(operation.value, Value::vector(expected), "{name}");
-                    final_assigns += 1;
+                    checked_final_assigns += 1;
                 }
                 offsets.observe(operation);
             }
         }
-        assert!(unseen_assigns > 40 && final_assigns > 40);
+        assert!(checked_unseen_lists > 40 && checked_final_assigns > 40);
     }
 }

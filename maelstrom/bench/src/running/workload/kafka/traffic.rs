@@ -31,7 +31,7 @@ pub(super) struct TrafficGenerator {
     /// A `send` or `poll` that was sampled but has not run yet, because an `assign` was generated in its place.
     postponed_access: Option<Access>,
     /// The time at which the next crash is due, or `None` before the first operation.
-    next_crash: Option<Duration>,
+    next_crash_time: Option<Duration>,
     /// The longest gap between one crash and the next crash of any client. Gaps are uniformly distributed, starting at
     /// zero.
     max_crash_gap: Duration,
@@ -48,7 +48,7 @@ impl TrafficGenerator {
                 settings.options.get("max-writes-per-key"),
             ),
             postponed_access: None,
-            next_crash: None,
+            next_crash_time: None,
             max_crash_gap: MEAN_CRASH_INTERVAL.mul_f64(2.0 / client_count),
             offsets,
         }
@@ -57,11 +57,11 @@ impl TrafficGenerator {
     /// Returns whether the next operation is a crash. Once a crash is due, each call returns `true` with probability
     /// 1/2. Returning `true` also schedules the following crash.
     fn decide_crash(&mut self, context: &mut Turn<'_>) -> bool {
-        let crash_time = *self.next_crash.get_or_insert(context.now);
+        let crash_time = *self.next_crash_time.get_or_insert(context.now);
         let should_crash = crash_time <= context.now && context.rng.random();
         if should_crash {
             let gap = self.max_crash_gap.mul_f64(context.rng.random::<f64>());
-            self.next_crash = Some(context.now + gap);
+            self.next_crash_time = Some(context.now + gap);
         }
         should_crash
     }

@@ -37,9 +37,10 @@ impl FinalReads {
 
     fn initial_reads(&self) -> VecDeque<(Invocation, u32)> {
         let final_read = |f: &'static str, key: &'static str, name: String| {
+            let attempt_number = 1;
             (
                 map_invocation(f, [(key, name.into())]).with("final?", true),
-                1,
+                attempt_number,
             )
         };
         let order_ids = self.order_ids.borrow();
@@ -96,8 +97,8 @@ impl Generator for FinalReads {
         let Some((read, attempts)) = self.in_flight[thread].take() else {
             return;
         };
-        let is_unanswered = operation.kind != Kind::Ok && operation.exception.is_none();
-        if is_unanswered && attempts < MAX_ATTEMPTS {
+        let is_retryable = operation.kind != Kind::Ok && operation.exception.is_none();
+        if is_retryable && attempts < MAX_ATTEMPTS {
             let remaining_reads = self.remaining_reads.as_mut().expect("the phase has begun");
             let node = thread % remaining_reads.len();
             remaining_reads[node].push_back((read, attempts + 1));

@@ -20,7 +20,7 @@ use crate::workload::Settings;
 const OPERATIONS_PER_RETRY: u32 = 10;
 /// The probability that a retry picks an operation whose outcome is unknown, provided that such an operation exists.
 /// All other retries pick an operation whose outcome is known.
-const UNKNOWN_RETRY_FRACTION: f64 = 0.75;
+const UNKNOWN_OUTCOME_RETRY_FRACTION: f64 = 0.75;
 /// On average, one in this many payments is sent before its order.
 const PAYMENTS_PER_EARLY_PAYMENT: u32 = 3;
 /// The exponent of the Zipf distribution of product popularity.
@@ -40,9 +40,9 @@ pub(super) struct TrafficGenerator {
     nodes: Vec<String>,
     popularity: Zipf<f64>,
     max_lines: usize,
-    next_restock: u64,
-    next_order: u64,
-    next_payment: u64,
+    next_restock_number: u64,
+    next_order_number: u64,
+    next_payment_number: u64,
     /// The products that have been restocked at least once.
     stocked_products: BTreeSet<String>,
     /// The operations that must be sent next: first a restock for each product that an order is the first to request,
@@ -53,9 +53,9 @@ pub(super) struct TrafficGenerator {
     /// The IDs of orders whose payment was sent early. The orders themselves have not been sent yet.
     prepaid_orders: VecDeque<String>,
     /// Recent operations with a known outcome, which may be retried.
-    answered_ops: VecDeque<Invocation>,
+    known_outcome_ops: VecDeque<Invocation>,
     /// Recent operations with an unknown outcome, which may be retried.
-    unanswered_ops: VecDeque<Invocation>,
+    unknown_outcome_ops: VecDeque<Invocation>,
     order_ids: OrderIds,
 }
 
@@ -66,15 +66,15 @@ impl TrafficGenerator {
             nodes: settings.nodes.clone(),
             popularity: Zipf::new(products as f64, ZIPF_EXPONENT).expect("there are products"),
             max_lines: settings.options.get("max-lines"),
-            next_restock: 0,
-            next_order: 0,
-            next_payment: 0,
+            next_restock_number: 0,
+            next_order_number: 0,
+            next_payment_number: 0,
             stocked_products: BTreeSet::new(),
             queued_ops: VecDeque::new(),
             recent_orders: VecDeque::new(),
             prepaid_orders: VecDeque::new(),
-            answered_ops: VecDeque::new(),
-            unanswered_ops: VecDeque::new(),
+            known_outcome_ops: VecDeque::new(),
+            unknown_outcome_ops: VecDeque::new(),
             order_ids,
         }
     }
@@ -104,12 +104,12 @@ impl TrafficGenerator {
     }
 
     fn sample_retry(&self, rng: &mut ChaCha8Rng) -> Option<Invocation> {
-        let prefers_unanswered =
-            rng.random_bool(UNKNOWN_RETRY_FRACTION) && !self.unanswered_ops.is_empty();
-        let candidates = if prefers_unanswered {
-            &self.unanswered_ops
+        let prefers_unknown_outcome =
+            rng.random_bool(UNKNOWN_OUTCOME_RETRY_FRACTION) && !self.unknown_outcome_ops.is_empty();
+        let candidates = if prefers_unknown_outcome {
+            &self.unknown_outcome_ops
         } else {
-            &self.answered_ops
+            &self.known_outcome_ops
         };
         let index = (!candidates.is_empty()).then(|| rng.random_range(0..candidates.len()))?;
         Some(candidates[index].clone())
@@ -151,14 +151,14 @@ impl TrafficGenerator {
     }
 
     fn new_order_id(&mut self) -> String {
-        let id = next_id("o", &mut self.next_order);
+        let id = next_id("o", &mut self.next_order_number);
         self.order_ids.borrow_mut().push(id.clone());
         id
     }
 
     /// Adds an order's ID to `order_ids` if the ID is new, so that the final phase reads the order's status. A new ID
     /// comes from outside this generator: from the user, or from the adversary (a nemesis that also sends requests).
-    fn record_external_order(&mut self, order: &Value) {
+    fn record_order_id(&mut self, order: &Value) {
         let Some(id) = order.get("order").and_then(Value::as_str) else {
             return;
         };
@@ -184,7 +184,10 @@ impl TrafficGenerator {
         };
         let fields = [
             ("order", order.into()),
-            ("payment", next_id("y", &mut self.next_payment).into()),
+            (
+                "payment",
+                next_id("y", &mut self.next_payment_number).into(),
+            ),
             ("amount", rng.random_range(1..=100u64).into()),
         ];
         map_invocation("pay", fields)
@@ -195,7 +198,10 @@ impl TrafficGenerator {
     fn sample_restock(&mut self, product: String, rng: &mut ChaCha8Rng) -> Invocation {
         self.stocked_products.insert(product.clone());
         let fields = [
-            ("restock", next_id("r", &mut self.next_restock).into()),
+            (
+                "restock",
+                next_id("r", &mut self.next_restock_number).into(),
+            ),
             ("product", product.into()),
             ("quantity", rng.random_range(30..=60u64).into()),
         ];
@@ -214,29 +220,29 @@ impl TrafficGenerator {
 }
 
 impl Generator for TrafficGenerator {
-    fn next(&mut self, context: &mut Turn<'_>) -> Next {
-        let Some(thread) = context.threads.next_free() else {
+    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
+        let Some(thread) = turn.threads.next_free() else {
             return Next::Wait(None);
         };
-        let invocation = self.sample_operation(context.rng);
+        let invocation = self.sample_operation(turn.rng);
         Next::invoke(
             thread,
-            context.now,
+            turn.now,
             with_target_node(invocation, thread, &self.nodes),
         )
     }
 
     fn observe(&mut self, operation: &Operation) {
         if operation.kind == Kind::Invoke && operation.f == "order" {
-            self.record_external_order(&operation.value);
+            self.record_order_id(&operation.value);
         }
         if operation.kind == Kind::Invoke || !matches!(&*operation.f, "order" | "pay" | "restock") {
             return;
         }
         let retry = Invocation::new(operation.f.clone(), request_fields(operation));
         match operation.kind {
-            Kind::Info => push_bounded(&mut self.unanswered_ops, retry, MAX_RETRY_CANDIDATES),
-            _ => push_bounded(&mut self.answered_ops, retry, MAX_RETRY_CANDIDATES),
+            Kind::Info => push_bounded(&mut self.unknown_outcome_ops, retry, MAX_RETRY_CANDIDATES),
+            _ => push_bounded(&mut self.known_outcome_ops, retry, MAX_RETRY_CANDIDATES),
         }
     }
 }

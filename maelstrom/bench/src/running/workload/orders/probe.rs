@@ -22,8 +22,8 @@ const RESTOCK_QUANTITY: u64 = 4;
 pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec<Invocation> {
     // Use the same products as the rest of the workload, because the final reads at the end of the run cover only those
     // products.
-    let products: u64 = settings.options.get("products");
-    let product_of = |key: u64| Value::from(product_name(key % products));
+    let product_count: u64 = settings.options.get("products");
+    let product_of = |key: u64| Value::from(product_name(key % product_count));
     let node = ("node", Value::from(node));
     let operation = match access {
         Access::Read(key) => map_invocation("stock", [("product", product_of(key)), node]),
@@ -39,12 +39,12 @@ pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec
         Access::Write(key, id) => {
             // An order has one line item per product. The second product comes from the adjacent key, and is omitted if
             // both keys map to the same product.
-            let line = |key: u64| Value::vector([product_of(key), 1_u64.into()]);
+            let line_item = |key: u64| Value::vector([product_of(key), 1_u64.into()]);
             let keys = [key, key ^ 1];
-            let line_count = 1 + usize::from(product_of(keys[0]) != product_of(keys[1]));
-            let lines = Value::vector(keys.into_iter().take(line_count).map(line));
+            let item_count = 1 + usize::from(product_of(keys[0]) != product_of(keys[1]));
+            let line_items = Value::vector(keys.into_iter().take(item_count).map(line_item));
             let order = ("order", format!("o{id}").into());
-            map_invocation("order", [order, ("lines", lines), node])
+            map_invocation("order", [order, ("lines", line_items), node])
         }
     };
     vec![operation]

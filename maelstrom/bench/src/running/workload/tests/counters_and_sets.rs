@@ -3,15 +3,17 @@
 use super::*;
 
 #[test]
-fn g_set_has_even_operation_mix_and_final_reads() {
-    let history = run(&GSet, settings(2, 5, 1000.0), 10, reply_ok);
+fn g_set_mixes_adds_and_reads_equally_and_ends_with_final_reads() {
+    let (nodes, threads, rate, seconds) = (2, 5, 1000.0, 10);
+    let history = run(&GSet, settings(nodes, threads, rate), seconds, reply_ok);
     let adds: Vec<_> = invocations(&history).filter(|op| op.f == "add").collect();
     let values = adds.iter().map(|op| op.value.clone());
     assert!(values.eq((0..adds.len()).map(Value::from)));
     let total = invocations(&history).count();
-    assert_fraction(adds.len(), total - 5, 0.5);
+    // Each client thread ends with one final read, which is not part of the mix.
+    assert_fraction(adds.len(), total - threads, 0.5);
 
-    let final_reads: Vec<_> = invocations(&history).skip(total - 5).collect();
+    let final_reads: Vec<_> = invocations(&history).skip(total - threads).collect();
     assert!(
         final_reads
             .iter()
@@ -19,25 +21,31 @@ fn g_set_has_even_operation_mix_and_final_reads() {
     );
     let processes: std::collections::BTreeSet<_> =
         final_reads.iter().map(|op| op.process).collect();
-    assert_eq!(processes.len(), 5);
+    assert_eq!(processes.len(), threads);
     assert!(
         final_reads[0].time >= Duration::from_secs(20),
-        "recovery comes first"
+        "the final reads follow the 10 s main phase and a 10 s recovery period"
     );
 }
 
 #[test]
-fn g_set_history_records_read_results() {
+fn g_set_history_contains_the_results_of_reads() {
     let mut elements = Vec::new();
-    let history = run(&GSet, settings(1, 1, 100.0), 2, |_, request| {
-        Some(match request["type"].as_str() {
-            Some("add") => {
-                elements.push(request["element"].clone());
-                json!({ "type": "add_ok", "in_reply_to": 1 })
-            }
-            _ => json!({ "type": "read_ok", "value": elements.clone(), "in_reply_to": 1 }),
-        })
-    });
+    let (nodes, threads, rate, seconds) = (1, 1, 100.0, 2);
+    let history = run(
+        &GSet,
+        settings(nodes, threads, rate),
+        seconds,
+        |_, request| {
+            Some(match request["type"].as_str() {
+                Some("add") => {
+                    elements.push(request["element"].clone());
+                    json!({ "type": "add_ok", "in_reply_to": 1 })
+                }
+                _ => json!({ "type": "read_ok", "value": elements.clone(), "in_reply_to": 1 }),
+            })
+        },
+    );
     let add_count = count_by_function(&history)["add"];
     let final_read = history.iter().last().expect("a final read");
     assert_eq!(
@@ -49,7 +57,8 @@ fn g_set_history_records_read_results() {
 /// Runs a counter workload. Returns a map from each delta to the number of `add` operations with that delta. Also
 /// returns the number of reads, not counting the final reads.
 fn count_deltas_and_reads(counter: &dyn Workload) -> (BTreeMap<i64, usize>, usize) {
-    let history = run(counter, settings(1, 3, 1000.0), 10, reply_ok);
+    let (nodes, threads, rate, seconds) = (1, 3, 1000.0, 10);
+    let history = run(counter, settings(nodes, threads, rate), seconds, reply_ok);
     let mut deltas = BTreeMap::new();
     for op in invocations(&history).filter(|op| op.f == "add") {
         *deltas
@@ -57,8 +66,8 @@ fn count_deltas_and_reads(counter: &dyn Workload) -> (BTreeMap<i64, usize>, usiz
             .or_default() += 1;
     }
     let final_reads = invocations(&history).filter(|op| op.is_final());
-    assert_eq!(final_reads.count(), 3, "one final read per thread");
-    (deltas, count_by_function(&history)["read"] - 3)
+    assert_eq!(final_reads.count(), threads, "one final read per thread");
+    (deltas, count_by_function(&history)["read"] - threads)
 }
 
 #[test]

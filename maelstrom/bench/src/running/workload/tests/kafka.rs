@@ -104,13 +104,17 @@ fn count_ops(ops: &[&Operation], f: &str) -> usize {
 #[test]
 fn operation_mix_has_expected_ratios() {
     let (history, _) = run_with_correct_node(settings(1, 8, 1000.0), 40);
-    let (main, _) = split_phases(&history, 40);
+    let (main_phase, _) = split_phases(&history, 40);
     let (sends, polls, assigns) = (
-        count_ops(&main, "send"),
-        count_ops(&main, "poll"),
-        count_ops(&main, "assign"),
+        count_ops(&main_phase, "send"),
+        count_ops(&main_phase, "poll"),
+        count_ops(&main_phase, "assign"),
     );
-    assert_fraction(assigns, main.len() - count_ops(&main, "crash"), 1.0 / 64.0);
+    assert_fraction(
+        assigns,
+        main_phase.len() - count_ops(&main_phase, "crash"),
+        1.0 / 64.0,
+    );
     // The generator samples sends and polls equally often. But a key accepts only 16 sends, so the generator discards
     // the 17th send for each key. On average, there are therefore 17 polls for every 16 sends.
     assert_fraction(polls, sends + polls, 17.0 / 33.0);
@@ -121,8 +125,8 @@ fn operation_mix_has_expected_ratios() {
 #[test]
 fn one_third_of_assign_ops_include_unpolled_keys() {
     let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 100);
-    let (main, _) = split_phases(&history, 100);
-    let assigns: Vec<_> = main.iter().filter(|op| op.f == "assign").collect();
+    let (main_phase, _) = split_phases(&history, 100);
+    let assigns: Vec<_> = main_phase.iter().filter(|op| op.f == "assign").collect();
     let mut catch_up_count = 0;
     for assign in &assigns {
         let Some(unseen) = extra_field(assign, "unseen") else {
@@ -153,9 +157,9 @@ fn one_third_of_assign_ops_include_unpolled_keys() {
 #[test]
 fn sent_messages_have_no_gaps() {
     let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 60);
-    let (main, _) = split_phases(&history, 60);
+    let (main_phase, _) = split_phases(&history, 60);
     let mut last_messages = BTreeMap::<String, i64>::new();
-    for op in main.iter().filter(|op| op.f == "send") {
+    for op in main_phase.iter().filter(|op| op.f == "send") {
         let micro_op = op
             .value
             .as_seq()
@@ -171,8 +175,8 @@ fn sent_messages_have_no_gaps() {
 #[test]
 fn each_client_crashes_every_30_seconds_on_average() {
     let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 300);
-    let (main, _) = split_phases(&history, 300);
-    let crashes: Vec<_> = main.iter().filter(|op| op.f == "crash").collect();
+    let (main_phase, _) = split_phases(&history, 300);
+    let crashes: Vec<_> = main_phase.iter().filter(|op| op.f == "crash").collect();
     // Across all 20 clients, a crash occurs every 1.5 s on average, so expect about 200 crashes in 300 s. The time
     // between crashes is uniformly distributed in [0, 3 s).
     assert!(
@@ -192,11 +196,11 @@ fn each_client_crashes_every_30_seconds_on_average() {
 #[test]
 fn total_rate_matches_the_setting() {
     let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 100);
-    let (main, _) = split_phases(&history, 100);
+    let (main_phase, _) = split_phases(&history, 100);
     assert!(
-        (9_500..10_500).contains(&main.len()),
+        (9_500..10_500).contains(&main_phase.len()),
         "{} operations",
-        main.len()
+        main_phase.len()
     );
 }
 

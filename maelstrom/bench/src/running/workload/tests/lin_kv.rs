@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use super::*;
 
 /// Returns the key of an operation.
-fn key(op: &Operation) -> i64 {
+fn key_of(op: &Operation) -> i64 {
     let key = op.value.as_seq().and_then(|parts| parts.first());
     key.and_then(Value::as_int).expect("a key and a value")
 }
@@ -86,7 +86,7 @@ fn generated_values_cover_0_through_4() {
 fn groups_keep_their_keys_if_nothing_times_out() {
     let history = run(&LinKv, settings(1, 6, 500.0), 20, reply_ok);
     let keys: BTreeSet<_> = invocations(&history)
-        .map(|op| (thread_of(op, 6) / 2, key(op)))
+        .map(|op| (thread_of(op, 6) / 2, key_of(op)))
         .collect();
     let groups: BTreeSet<_> = keys.iter().map(|(group, _)| *group).collect();
     assert_eq!((keys.len(), groups.len()), (3, 3));
@@ -95,16 +95,16 @@ fn groups_keep_their_keys_if_nothing_times_out() {
 #[test]
 fn at_most_20_processes_use_each_key() {
     let mut call_count = 0;
-    let drop_every_tenth = move |thread, request: &Json| {
+    let drop_every_tenth_reply = move |thread, request: &Json| {
         call_count += 1;
         (call_count % 10 != 0)
             .then(|| reply_ok(thread, request))
             .flatten()
     };
-    let history = run(&LinKv, settings(3, 12, 200.0), 60, drop_every_tenth);
+    let history = run(&LinKv, settings(3, 12, 200.0), 60, drop_every_tenth_reply);
     let mut processes = BTreeMap::<i64, BTreeSet<Process>>::new();
     for op in invocations(&history) {
-        processes.entry(key(op)).or_default().insert(op.process);
+        processes.entry(key_of(op)).or_default().insert(op.process);
     }
     assert!(
         processes.len() > 20,
@@ -131,7 +131,7 @@ fn at_most_20_processes_use_each_key() {
 #[test]
 fn group_larger_than_the_process_limit_does_not_hang() {
     let history = run(&LinKv, settings(13, 52, 100.0), 5, reply_ok);
-    let keys: BTreeSet<_> = invocations(&history).map(key).collect();
+    let keys: BTreeSet<_> = invocations(&history).map(key_of).collect();
     assert_eq!(keys.len(), 2);
 }
 

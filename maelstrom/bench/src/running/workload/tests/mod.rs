@@ -57,7 +57,10 @@ fn run(
         options: Options::defaults(&workload.options()),
         ..settings
     };
-    let Phases { mut main, last } = workload.phases(&settings);
+    let Phases {
+        mut main,
+        last: final_phase,
+    } = workload.phases(&settings);
     let mut harness = Harness {
         workload,
         node,
@@ -70,7 +73,7 @@ fn run(
         settings,
     };
     harness.run_phase(main.as_mut(), Duration::from_secs(seconds));
-    if let Some(mut phase) = last {
+    if let Some(mut phase) = final_phase {
         harness.now += Duration::from_secs(10);
         let end = harness.now + phase.limit.unwrap_or(Duration::from_secs(3600));
         harness.run_phase(phase.generator.as_mut(), end);
@@ -81,12 +84,12 @@ fn run(
 impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
     fn run_phase(&mut self, generator: &mut dyn Generator, end: Duration) {
         loop {
-            let mut context = Turn {
+            let mut turn = Turn {
                 now: self.now,
                 threads: &self.threads,
                 rng: &mut self.rng,
             };
-            let wake_time = match generator.next(&mut context) {
+            let wake_time = match generator.next(&mut turn) {
                 _ if self.now >= end => break,
                 Next::Invoke {
                     thread, invocation, ..
@@ -101,8 +104,8 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
                 wake_time.is_none_or(|wake_time| wake_time > self.now),
                 "the generator asked to wait until a time that has already passed"
             );
-            let completion = self.pending.keys().next().map(|(time, _)| *time);
-            self.now = [wake_time, completion, Some(end)]
+            let next_completion_time = self.pending.keys().next().map(|(time, _)| *time);
+            self.now = [wake_time, next_completion_time, Some(end)]
                 .into_iter()
                 .flatten()
                 .min()
@@ -156,7 +159,7 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
         let rules = self.workload.rules(&self.settings);
         // An idempotent operation has no side effects, so a timeout counts as a failure. Any other operation may have
         // taken effect.
-        let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
+        let kind_on_timeout = if rules.idempotent.contains(&invocation.f) {
             Kind::Fail
         } else {
             Kind::Info
@@ -173,7 +176,7 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
             };
             duration += CALL_LATENCY;
             match (self.node)(thread, &request) {
-                None => return (duration + rules.timeout, indefinite_kind, None),
+                None => return (duration + rules.timeout, kind_on_timeout, None),
                 Some(body) if body["type"] == "error" => return (duration, Kind::Fail, None),
                 Some(body) => match client.reply(invocation, &body) {
                     Ok(next) => step = next,
@@ -239,10 +242,10 @@ fn count_by_function(history: &History) -> BTreeMap<String, usize> {
 #[track_caller]
 fn assert_fraction(count: usize, total: usize, probability: f64) {
     let (count, total) = (count as f64, total as f64);
-    let deviation = (total * probability * (1.0 - probability)).sqrt();
+    let standard_deviation = (total * probability * (1.0 - probability)).sqrt();
     let distance = (count - total * probability).abs();
     assert!(
-        distance <= 4.0 * deviation,
+        distance <= 4.0 * standard_deviation,
         "{count} of {total} at probability {probability}"
     );
 }
@@ -281,12 +284,12 @@ fn zero_rate_generates_no_operations() {
             ..settings(1, 2, 0.0)
         };
         let mut generator = workload.phases(&settings).main;
-        let mut context = Turn {
+        let mut turn = Turn {
             now: Duration::ZERO,
             threads: &Threads::new(2),
             rng: &mut Seed(0).stream("generator"),
         };
-        assert!(matches!(generator.next(&mut context), Next::Wait(None)));
+        assert!(matches!(generator.next(&mut turn), Next::Wait(None)));
     }
 }
 

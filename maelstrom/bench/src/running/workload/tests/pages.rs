@@ -52,13 +52,14 @@ fn page_examples_match_client_behavior() {
         // The closure acts as a node that responds with the page's example replies. If the client rejects a reply, the
         // operation completes as `info`.
         let history = run(&*workload, settings, 20, |_, request| {
-            let kind = &request["type"];
+            let request_type = &request["type"];
             let example = examples
                 .iter()
-                .find(|(example, _)| example["type"] == *kind);
-            let (example, reply) = example.unwrap_or_else(|| panic!("{name} shows no {kind}"));
-            assert_eq!(field_names(example), field_names(request), "{name}");
-            sent_types.insert(kind.to_string());
+                .find(|(example_request, _)| example_request["type"] == *request_type);
+            let (example_request, reply) =
+                example.unwrap_or_else(|| panic!("{name} shows no {request_type}"));
+            assert_eq!(field_names(example_request), field_names(request), "{name}");
+            sent_types.insert(request_type.to_string());
             let mut reply = reply.clone();
             reply["in_reply_to"] = 1.into();
             Some(reply)
@@ -138,7 +139,9 @@ fn manual_request_round_trips_through_operation() {
         let specs = workload.requests().into_iter();
         for spec in specs.filter(|spec| spec.from == Source::Client) {
             let request = spec.request;
-            let is_excluded = excluded_types.iter().any(|other| request["type"] == *other);
+            let is_excluded = excluded_types
+                .iter()
+                .any(|excluded| request["type"] == *excluded);
             let operation = workload.operation("n1", &request);
             assert_eq!(operation.is_none(), is_excluded, "{request}");
             let Some(operation) = operation else { continue };

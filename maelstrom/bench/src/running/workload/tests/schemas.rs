@@ -171,7 +171,7 @@ fn reply_with_a_missing_field_is_malformed() {
 }
 
 #[test]
-fn wrong_type_or_non_integer_msg_id_is_malformed() {
+fn reply_with_wrong_message_type_or_string_msg_id_is_malformed() {
     for (workload, operation, reply, _) in valid_replies() {
         for (field, value) in [("type", json!("topology_ok")), ("msg_id", json!("7"))] {
             let mut reply = reply.clone();
@@ -235,7 +235,7 @@ fn lists_may_be_null_but_objects_and_numbers_may_not() {
 }
 
 #[test]
-fn malformed_micro_operations_and_messages_are_rejected() {
+fn malformed_micro_operations_and_kafka_replies_are_rejected() {
     let txn = operation("txn", "[[:r 1 nil]]");
     let malformed_micro_ops = [
         json!(["r", 1]),
@@ -254,7 +254,7 @@ fn malformed_micro_operations_and_messages_are_rejected() {
         );
     }
     let poll = operation("poll", "[[:poll]]");
-    for log in [
+    for malformed_messages in [
         json!([[1]]),
         json!([[1, 2, 3]]),
         json!([["1", 2]]),
@@ -262,8 +262,12 @@ fn malformed_micro_operations_and_messages_are_rejected() {
         json!({}),
         json!(7),
     ] {
-        let reply = json!({ "type": "poll_ok", "msgs": { "9": log } });
-        assert_eq!(parse_reply("kafka", &poll, reply), None, "{log}");
+        let reply = json!({ "type": "poll_ok", "msgs": { "9": malformed_messages } });
+        assert_eq!(
+            parse_reply("kafka", &poll, reply),
+            None,
+            "{malformed_messages}"
+        );
     }
     let send = operation("send", "[[:send \"9\" 1]]");
     for offset in [json!(1.0), json!("1"), json!(null)] {

@@ -42,7 +42,7 @@ fn transaction_length_is_uniform_from_1_to_4() {
 }
 
 #[test]
-fn each_key_gets_at_most_16_consecutive_values() {
+fn values_written_to_a_key_count_up_from_1_to_at_most_16() {
     let workloads: [(&dyn Workload, &str); 2] = [(&TxnListAppend, "append"), (&TxnRwRegister, "w")];
     for (workload, write_function) in workloads {
         let (mut last_values, mut seen_keys) = (BTreeMap::<i64, i64>::new(), BTreeSet::new());

@@ -243,11 +243,11 @@ impl DataModel {
         let options = &settings.options;
         let mut keys = KeyPool::new(options.get("key-count"), options.get("max-writes-per-key"));
         let max_length = options.get("max-txn-length");
-        let stream = move |rng: &mut ChaCha8Rng| {
+        let generate_txn = move |rng: &mut ChaCha8Rng| {
             let length = rng.random_range(1..=max_length);
             self.invocation((0..length).map(|_| keys.draw(rng)))
         };
-        Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
+        Phases::main(Stagger::new(settings.rate, AnyThread(generate_txn)))
     }
 
     /// Validates a micro-operation of a reply, and converts it to the history's format.

@@ -1,8 +1,8 @@
 //! The unique-ids checker. It checks that all acknowledged IDs are distinct.
 //!
 //! Two IDs are the same if they have the same value and type: 1, 1.0 and "1" are three different IDs. The results
-//! include the smallest and the largest ID, so the checker must compare IDs. Some IDs cannot be compared, such as a
-//! string with an integer, or two JSON objects. As in Maelstrom, such IDs make the verdict unknown.
+//! include the smallest and the largest ID, so the checker must compare IDs. Some IDs cannot be compared: for example,
+//! a string and an integer, or two JSON objects. As in Maelstrom, such IDs make the verdict unknown.
 
 use std::cmp::{Ordering, Reverse};
 use std::fmt;
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn only_duplicate_ids_are_invalid() {
+    fn distinct_ids_are_valid_and_duplicates_are_invalid() {
         let valid = check_ids(&["7", "8", "9"]);
         assert_eq!(valid.verdict(), Verdict::Valid);
         assert_eq!(valid.explanation(), None);

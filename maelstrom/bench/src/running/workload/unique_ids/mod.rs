@@ -65,8 +65,8 @@ impl Workload for UniqueIds {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        let stream = |_: &mut ChaCha8Rng| Invocation::new("generate", Value::Nil);
-        Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
+        let next_invocation = |_: &mut ChaCha8Rng| Invocation::new("generate", Value::Nil);
+        Phases::main(Stagger::new(settings.rate, AnyThread(next_invocation)))
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {

@@ -80,7 +80,7 @@ impl Clocks {
             let now = host.now();
             match host.wait(Some(now))? {
                 Event::TimeReached => self.is_busy[clock] = false,
-                event => return Ok(Some(self.to_cluster_index(clock, event))),
+                event => return Ok(Some(self.with_cluster_node_index(clock, event))),
             }
         }
         Ok(None)
@@ -100,7 +100,7 @@ impl Clocks {
         self.is_busy[clock] = true;
         let event = match event {
             Event::TimeReached => None,
-            event => Some(self.to_cluster_index(clock, event)),
+            event => Some(self.with_cluster_node_index(clock, event)),
         };
         Ok((elapsed, event))
     }
@@ -132,7 +132,7 @@ impl Clocks {
     }
 
     /// Converts the node index in `event` from an index on its host to an index in the cluster.
-    fn to_cluster_index(&self, clock: usize, mut event: Event) -> Event {
+    fn with_cluster_node_index(&self, clock: usize, mut event: Event) -> Event {
         if let Event::Line { node, .. } | Event::Exited { node, .. } = &mut event
             && !self.is_shared
         {

@@ -129,7 +129,7 @@ fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttem
 /// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
 pub(super) fn describe(trace: &Trace) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for (index, (executed_step, content)) in
+    for (index, (executed_step, step_input)) in
         trace.executed_steps.iter().zip(&trace.contents).enumerate()
     {
         let previous_step = index
@@ -142,25 +142,27 @@ pub(super) fn describe(trace: &Trace) -> Vec<String> {
                 if executed_step.enabled_by == index.checked_sub(1)
                     && (request.src, request.dest) == (reply.dest, reply.src) =>
             {
-                *line += &format!(" → {}{operations}", describe_body(content));
+                *line += &format!(" → {}{operations}", describe_body(step_input));
             }
-            (_, step, _) => lines.push(describe_step(step, content, trace.nodes) + &operations),
+            (_, step, _) => lines.push(describe_step(step, step_input, trace.nodes) + &operations),
         }
     }
     lines
 }
 
-fn describe_step(step: Step, content: &str, nodes: usize) -> String {
-    let endpoint_name = |endpoint: usize| match endpoint.checked_sub(nodes) {
+fn describe_step(step: Step, step_input: &str, node_count: usize) -> String {
+    let endpoint_name = |endpoint: usize| match endpoint.checked_sub(node_count) {
         None => format!("n{endpoint}"),
         Some(service) => service::NAMES[service.min(service::NAMES.len() - 1)].to_owned(),
     };
     let describe_message = |packet: PacketId| {
         let (src, dest) = (endpoint_name(packet.src), endpoint_name(packet.dest));
-        format!("{src} → {dest}: {}", describe_body(content))
+        format!("{src} → {dest}: {}", describe_body(step_input))
     };
     match step {
-        Step::Invoke(thread) => format!("client {thread} → {}:", endpoint_name(thread % nodes)),
+        Step::Invoke(thread) => {
+            format!("client {thread} → {}:", endpoint_name(thread % node_count))
+        }
         Step::Deliver(packet) => describe_message(packet),
         // A copy of the message is delivered, and the original stays in flight.
         Step::Copy(packet) => format!("{} (which arrives again later)", describe_message(packet)),
@@ -192,10 +194,10 @@ fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     text
 }
 
-/// Formats a message body, for example as `vote {"term":3}`. Omits `msg_id` and `in_reply_to`. `content` consists of
+/// Formats a message body, for example as `vote {"term":3}`. Omits `msg_id` and `in_reply_to`. `step_input` consists of
 /// the sender's index, a space, and the JSON body.
-fn describe_body(content: &str) -> String {
-    let body = content.split_once(' ').map_or("", |(_, body)| body);
+fn describe_body(step_input: &str) -> String {
+    let body = step_input.split_once(' ').map_or("", |(_, body)| body);
     let text = match serde_json::from_str::<serde_json::Map<String, Json>>(body) {
         Ok(mut body) => {
             let kind = body.remove("type");

@@ -25,7 +25,7 @@ const STEP_DURATION: Duration = Duration::from_millis(1);
 
 /// The maximum amount by which a timeout step advances a node's clock. A node that sends nothing for this long is
 /// assumed to be waiting for messages.
-const TIMEOUT_MAX: Duration = Duration::from_secs(10);
+const TIMEOUT_STEP_MAX: Duration = Duration::from_secs(10);
 
 /// If the nodes run freely for this long without producing an event, the run is considered stuck.
 const FREE_RUN_MAX: Duration = Duration::from_secs(3600);
@@ -132,7 +132,7 @@ impl ScheduledHost {
         };
         if self.tracker.trace.executed_steps.len() >= self.strategy.prefix.len() {
             self.sleep_set
-                .retain(|sleeping_effect| !sleeping_effect.depends_on(&effect));
+                .retain(|sleep_set_entry| !sleep_set_entry.depends_on(&effect));
             self.tracker.trace.sleep_sets.push(self.sleep_set.clone());
         }
     }
@@ -189,7 +189,7 @@ impl ScheduledHost {
             }
             (Step::Crash(node), _) => return Ok(Event::Crash { node }),
             (Step::Timeout(clock), _) => {
-                let (elapsed, event) = self.clocks.advance(clock, TIMEOUT_MAX)?;
+                let (elapsed, event) = self.clocks.advance(clock, TIMEOUT_STEP_MAX)?;
                 // If the clients share the nodes' clock, this time has passed for them too. Otherwise, the clients'
                 // clock stands still, so their requests do not time out.
                 if self.clocks.is_shared() {
@@ -222,13 +222,13 @@ impl Host for ScheduledHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        let (host, node) = self.clocks.host_for_node(node);
-        host.start(node)
+        let (host, index_on_host) = self.clocks.host_for_node(node);
+        host.start(index_on_host)
     }
 
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
-        let (host, node) = self.clocks.host_for_node(node);
-        host.deliver(node, line);
+        let (host, index_on_host) = self.clocks.host_for_node(node);
+        host.deliver(index_on_host, line);
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
@@ -260,22 +260,22 @@ impl Host for ScheduledHost {
     }
 
     fn kill(&mut self, node: usize) -> Result<()> {
-        let (host, node) = self.clocks.host_for_node(node);
-        host.kill(node)
+        let (host, index_on_host) = self.clocks.host_for_node(node);
+        host.kill(index_on_host)
     }
 
     fn pause(&mut self, node: usize) -> Result<()> {
-        let (host, node) = self.clocks.host_for_node(node);
-        host.pause(node)
+        let (host, index_on_host) = self.clocks.host_for_node(node);
+        host.pause(index_on_host)
     }
 
     fn resume(&mut self, node: usize) -> Result<()> {
-        let (host, node) = self.clocks.host_for_node(node);
-        host.resume(node)
+        let (host, index_on_host) = self.clocks.host_for_node(node);
+        host.resume(index_on_host)
     }
 
     fn set_clock_offset(&mut self, node: usize, offset_ms: i64) {
-        let (host, node) = self.clocks.host_for_node(node);
-        host.set_clock_offset(node, offset_ms);
+        let (host, index_on_host) = self.clocks.host_for_node(node);
+        host.set_clock_offset(index_on_host, offset_ms);
     }
 }

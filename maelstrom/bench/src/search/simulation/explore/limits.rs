@@ -90,7 +90,7 @@ impl Limits {
                     .any(|step| self.affects_node(*step, *node))
         };
         let nodes: Vec<usize> = (0..self.nodes).filter(is_affected).collect();
-        let count_used = |is_kind: fn(&Step) -> bool| {
+        let count_executed = |is_kind: fn(&Step) -> bool| {
             let steps = trace.executed_steps[..depth]
                 .iter()
                 .map(|executed_step| executed_step.effect.step);
@@ -101,20 +101,20 @@ impl Limits {
         } else {
             Vec::new()
         };
-        if count_used(|step| matches!(step, Step::Timeout(_))) < self.timeouts {
+        if count_executed(|step| matches!(step, Step::Timeout(_))) < self.timeouts {
             branches.extend(self.timeout_steps(trace, depth, &nodes, idle_states));
         }
-        if count_used(|step| matches!(step, Step::Crash(_))) < self.crashes {
+        if count_executed(|step| matches!(step, Step::Crash(_))) < self.crashes {
             branches.extend(nodes.iter().copied().map(Step::Crash));
         }
         let packets = next_steps
             .iter()
             .filter_map(|step| step.packet_between_nodes(self.nodes));
         let packets: Vec<PacketId> = packets.collect();
-        if count_used(|step| matches!(step, Step::Drop(_))) < self.losses {
+        if count_executed(|step| matches!(step, Step::Drop(_))) < self.losses {
             branches.extend(packets.iter().copied().map(Step::Drop));
         }
-        if count_used(|step| matches!(step, Step::Copy(_))) < self.duplicates {
+        if count_executed(|step| matches!(step, Step::Copy(_))) < self.duplicates {
             branches.extend(packets.iter().copied().map(Step::Copy));
         }
         branches

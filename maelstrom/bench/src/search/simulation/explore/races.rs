@@ -37,8 +37,8 @@ pub(super) struct Reversal {
 struct Predecessors(Vec<u64>);
 
 impl Predecessors {
-    fn new(steps: usize) -> Predecessors {
-        Predecessors(vec![0; steps.div_ceil(64)])
+    fn new(step_count: usize) -> Predecessors {
+        Predecessors(vec![0; step_count.div_ceil(64)])
     }
 
     fn contains(&self, step: usize) -> bool {
@@ -147,10 +147,10 @@ fn initials(
         completes_operation: true,
         ..run[later].effect
     };
-    let is_ready = independent_steps.iter().all(|&other| {
+    let later_can_come_first = independent_steps.iter().all(|&other| {
         !predecessors[later].contains(other) && !later_effect.depends_on(&run[other].effect)
     });
-    if is_ready {
+    if later_can_come_first {
         initials.push(later_effect.step);
     }
     initials

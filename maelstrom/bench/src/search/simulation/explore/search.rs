@@ -58,9 +58,9 @@ pub fn sample(
 ) -> Explored {
     let count = number_from_env("EDDY_SCHEDULES").unwrap_or(count);
     let name = Scenario::current().name;
-    let numbers = Shard::from_env().seeds(&name, count);
-    let jobs = numbers.rev();
-    let jobs = jobs.map(|number| Job::Sampled(sampling, number)).collect();
+    let seeds = Shard::from_env().seeds(&name, count);
+    let jobs = seeds.rev();
+    let jobs = jobs.map(|seed| Job::Sampled(sampling, seed)).collect();
     search(&scope.clone().schedules_max(u64::MAX), jobs, scenario)
 }
 
@@ -130,9 +130,9 @@ impl Job {
                     sleep_set: Vec::new(),
                 },
             ),
-            Job::Sampled(sampling, number) => (
+            Job::Sampled(sampling, seed) => (
                 Vec::new(),
-                Continuation::Sample(Box::new(Sampler::new(*sampling, limits, *number))),
+                Continuation::Sample(Box::new(Sampler::new(*sampling, limits, *seed))),
             ),
         };
         Strategy {
@@ -145,7 +145,7 @@ impl Job {
 /// A search that is shared by several threads.
 struct Search<'a> {
     scope: &'a Scope,
-    name: &'a str,
+    test_name: &'a str,
     shard: Shard,
     schedules_max: u64,
     idle_states: IdleStates,
@@ -162,7 +162,7 @@ struct State {
     busy_threads: usize,
     runs: u64,
     /// The number of schedules that were aborted because they reached the step limit.
-    endless: u64,
+    too_long_count: u64,
     /// The hashes of the distinct schedules that ran to completion.
     fingerprints: BTreeSet<u64>,
     first_failure: Option<(Vec<Step>, Box<dyn Any + Send>)>,
@@ -176,17 +176,17 @@ impl State {
             runs: self.runs,
             // These schedules were still queued when the search ended.
             open: self.jobs.len() as u64,
-            endless: self.endless,
+            endless: self.too_long_count,
         }
     }
 }
 
 impl<'a> Search<'a> {
-    fn new(scope: &'a Scope, name: &'a str, jobs: Vec<Job>) -> Search<'a> {
+    fn new(scope: &'a Scope, test_name: &'a str, jobs: Vec<Job>) -> Search<'a> {
         let schedules_max = number_from_env("EDDY_SCHEDULES").unwrap_or(scope.schedules_max);
         Search {
             scope,
-            name,
+            test_name,
             shard: Shard::from_env(),
             schedules_max,
             idle_states: IdleStates::default(),
@@ -286,7 +286,8 @@ impl<'a> Search<'a> {
             if belongs_to_shard && trace.end == Some(EndReason::Complete) {
                 state.fingerprints.insert(trace.fingerprint);
             }
-            state.endless += u64::from(belongs_to_shard && trace.end == Some(EndReason::TooLong));
+            state.too_long_count +=
+                u64::from(belongs_to_shard && trace.end == Some(EndReason::TooLong));
             state
                 .jobs
                 .extend(own_tasks.map(|task| Job::Exhaustive(Some(task))));
@@ -304,8 +305,8 @@ impl<'a> Search<'a> {
     /// Returns whether a schedule belongs to the shard that this process runs.
     fn belongs_to_shard(&self, steps: &[Step]) -> bool {
         let prefix = step::to_text(&steps[..steps.len().min(SHARD_PREFIX_STEPS)]);
-        let name = format!("{} {prefix}", self.name);
-        self.shard.contains(stable_hash(name.as_bytes()))
+        let shard_key = format!("{} {prefix}", self.test_name);
+        self.shard.contains(stable_hash(shard_key.as_bytes()))
     }
 
     fn record_failure(&self, steps: Vec<Step>, panic: Box<dyn Any + Send>) {

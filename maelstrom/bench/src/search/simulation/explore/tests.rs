@@ -137,9 +137,9 @@ fn partial_order_reduction_preserves_all_outcomes() {
         (Scope::new().duplicates(1), (2, writer)),
         (Scope::new().losses(1).crashes(1), (2, writer)),
     ];
-    for (scope, cluster) in cases {
-        let (full_search, expected) = outcomes(&scope, false, cluster);
-        let (reduced_search, actual) = outcomes(&scope, true, cluster);
+    for (scope, nodes_and_clients) in cases {
+        let (full_search, expected) = outcomes(&scope, false, nodes_and_clients);
+        let (reduced_search, actual) = outcomes(&scope, true, nodes_and_clients);
         assert_eq!(actual, expected, "{scope:?}");
         assert_eq!(reduced_search.schedules, full_search.schedules, "{scope:?}");
         assert!(
@@ -174,7 +174,7 @@ impl Node for SendsOnce {
 }
 
 #[test]
-fn schedule_shrinks_the_same_way_for_either_assertion() {
+fn safety_and_validity_failures_shrink_to_the_same_schedule() {
     // The four steps are: client 1 adds its element (`b1`), n1's message reaches n0 (`d1-0.0`), client 0 adds its
     // element (`b0`), and n0's message to n1 is lost (`x0-1.0`).
     let steps = step::from_text("b1,d1-0.0,b0,x0-1.0").unwrap();

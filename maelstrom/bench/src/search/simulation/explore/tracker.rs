@@ -166,7 +166,7 @@ impl StepTracker {
                 .find(|(_, entry)| entry.packet == packet);
             matching_entry.expect("only a message in flight can be chosen")
         };
-        let (number, enabled_by, content) = match step {
+        let (number, enabled_by, input_description) = match step {
             Step::Invoke(thread) => {
                 let next_operation = self.script.peek_operation(thread);
                 let enabling_step = self.last_completion_steps.get(&thread).copied();
@@ -174,8 +174,8 @@ impl StepTracker {
             }
             Step::Deliver(packet) | Step::Copy(packet) | Step::Drop(packet) => {
                 let (number, entry) = find_pending(packet);
-                let content = format!("{} {}", packet.src, entry.message.body);
-                (Some(*number), entry.sending_step, content)
+                let description = format!("{} {}", packet.src, entry.message.body);
+                (Some(*number), entry.sending_step, description)
             }
             Step::Timeout(_) => (None, None, "time".to_owned()),
             Step::Crash(_) => (None, None, "crash".to_owned()),
@@ -186,7 +186,7 @@ impl StepTracker {
         let local_state = self.local_state(location);
         let global_state = self.local_state(Location::Everywhere);
         self.trace.states.push(global_state);
-        let new_state = stable_hash_with(local_state, content.as_bytes());
+        let new_state = stable_hash_with(local_state, input_description.as_bytes());
         match location {
             Location::Network => {}
             Location::Everywhere => {
@@ -206,7 +206,7 @@ impl StepTracker {
             enabled_by,
             local_state,
         });
-        self.trace.contents.push(content);
+        self.trace.contents.push(input_description);
         self.is_step_open = true;
         number
     }

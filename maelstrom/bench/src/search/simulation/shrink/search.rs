@@ -27,7 +27,7 @@ use crate::simulation::{Run, is_same_failure};
 
 /// The maximum number of passes, each of which tries all kinds of reduction. One pass may enable further reductions in
 /// the next pass.
-const ROUNDS_MAX: usize = 3;
+const PASSES_MAX: usize = 3;
 
 /// The search shrinks an attack by trying random subsets of its moves. It gives up after this many consecutive trials
 /// without an improvement. If one trial in twenty reproduces the failure, 60 trials are still likely to find it.
@@ -35,7 +35,7 @@ const ATTACK_MISSES_MAX: u64 = 60;
 
 /// The maximum number of trials that keep the whole attack but remove the workload's requests. Each of these trials
 /// costs about as much as the original run, and the default budget is 60 times that cost.
-const ATTACK_ONLY_TRIALS: u64 = 15;
+const TRIALS_WITHOUT_WORKLOAD_MAX: u64 = 15;
 
 /// The maximum number of trials with random subsets of an attack's moves. The budget alone does not bound the search
 /// time, because the budget counts only messages and operations. A short run uses little of the budget, and spends most
@@ -76,7 +76,7 @@ pub fn shrink_replays(
     let mut search = Search {
         replay,
         original_failures: best_summary.failures.clone(),
-        original_faults: best_summary.faults.clone(),
+        original_fault_kinds: best_summary.fault_kinds.clone(),
         remaining_budget: best_summary.cost.saturating_mul(budget),
         trials: 0,
         tried_witnesses: None,
@@ -84,9 +84,9 @@ pub fn shrink_replays(
         best_summary,
     };
     search.reduce_attack();
-    for _ in 0..ROUNDS_MAX {
+    for _ in 0..PASSES_MAX {
         let previous_best = search.best_reduction.clone();
-        search.run_round();
+        search.run_pass();
         if search.best_reduction == previous_best {
             break;
         }
@@ -103,7 +103,7 @@ struct Search<'a> {
     /// The kinds of failure in the original run.
     original_failures: BTreeSet<String>,
     /// The kinds of fault that appear in the explanation of the original failure.
-    original_faults: BTreeSet<String>,
+    original_fault_kinds: BTreeSet<String>,
     /// The remaining budget, counted in messages and operations.
     remaining_budget: u64,
     trials: u64,
@@ -115,9 +115,9 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    fn run_round(&mut self) {
+    fn run_pass(&mut self) {
         if self.best_summary.attack.is_some() {
-            return self.run_round_with_fixed_attack();
+            return self.run_pass_with_fixed_attack();
         }
         while self.reduce_to_excerpt() {}
         self.reduce_list(|reduction| &mut reduction.faults, |counts| counts.faults);
@@ -140,10 +140,10 @@ impl Search<'_> {
 
     /// Runs a pass that leaves the adversary's attack unchanged. This pass does not try excerpts or remove faults on
     /// individual messages, because both would disturb the attack's timing.
-    fn run_round_with_fixed_attack(&mut self) {
+    fn run_pass_with_fixed_attack(&mut self) {
         self.reduce_list(|reduction| &mut reduction.faults, |counts| counts.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
-        if self.best_summary.decisions.operations > 0 {
+        if self.best_summary.decision_counts.operations > 0 {
             self.reduce_time();
             self.reduce_list(
                 |reduction| &mut reduction.operations,
@@ -155,11 +155,16 @@ impl Search<'_> {
     /// Tries to remove all of the workload's requests while keeping the whole attack. Removing the requests changes the
     /// timing, so this method makes several trials, each with different random numbers for the nodes.
     fn remove_workload_requests(&mut self) {
-        let has_traffic = self.best_summary.decisions.operations > 0;
-        let Some(attack) = self.best_summary.attack.clone().filter(|_| has_traffic) else {
+        let has_workload_requests = self.best_summary.decision_counts.operations > 0;
+        let Some(attack) = self
+            .best_summary
+            .attack
+            .clone()
+            .filter(|_| has_workload_requests)
+        else {
             return;
         };
-        (0..ATTACK_ONLY_TRIALS).any(|variation| {
+        (0..TRIALS_WITHOUT_WORKLOAD_MAX).any(|variation| {
             self.try_candidate(Reduction {
                 operations: Kept::Only(BTreeSet::new()),
                 moves: attack.all_moves(),
@@ -182,7 +187,7 @@ impl Search<'_> {
                 ..self.best_reduction.clone()
             })
         });
-        if self.best_summary.decisions.operations > 0 {
+        if self.best_summary.decision_counts.operations > 0 {
             self.reduce_time();
         }
         let mut rng = Seed(self.best_summary.fingerprint).stream("smaller attacks");
@@ -251,7 +256,7 @@ impl Search<'_> {
             && is_better(&summary)
             && is_same_failure(
                 [&summary.failures, &self.original_failures],
-                [&summary.faults, &self.original_faults],
+                [&summary.fault_kinds, &self.original_fault_kinds],
             );
         if is_accepted {
             (self.best_reduction, self.best_summary) = (candidate, summary);
@@ -275,9 +280,9 @@ impl Search<'_> {
                 .filter(|index| selection.contains(*index))
                 .collect()
         };
-        let decisions = self.best_summary.decisions;
-        let operations = kept_indices(&self.best_reduction.operations, decisions.operations);
-        let faults = kept_indices(&self.best_reduction.faults, decisions.faults);
+        let counts = self.best_summary.decision_counts;
+        let operations = kept_indices(&self.best_reduction.operations, counts.operations);
+        let faults = kept_indices(&self.best_reduction.faults, counts.faults);
         for excerpt in self.best_summary.witnesses.excerpts(operations.len()) {
             let kept_faults = excerpt.faults.iter().filter_map(|index| faults.get(*index));
             let candidate = Reduction {
@@ -370,7 +375,7 @@ impl Search<'_> {
         select_count: fn(DecisionCounts) -> u64,
     ) {
         let items: Vec<u64> = match select_list(&mut self.best_reduction) {
-            Kept::All => (0..select_count(self.best_summary.decisions)).collect(),
+            Kept::All => (0..select_count(self.best_summary.decision_counts)).collect(),
             Kept::Only(indices) => indices.iter().copied().collect(),
         };
         let mut try_items = |items: Vec<u64>| {
@@ -397,16 +402,16 @@ struct TrialSummary {
     /// run is valid.
     failures: BTreeSet<String>,
     /// The kinds of fault, such as `partition`, that appear in the explanation of the failure.
-    faults: BTreeSet<String>,
+    fault_kinds: BTreeSet<String>,
     /// The operations and faults that demonstrate the failure.
     witnesses: Witnesses,
     /// The adversary's moves, if the run failed and had an adversary.
     attack: Option<RecordedAttack>,
     /// How many workload operations, faults and message faults the run had. A message fault affects a single message,
     /// for example by dropping it. A reduction selects a subset of each kind.
-    decisions: DecisionCounts,
+    decision_counts: DecisionCounts,
     /// The total number of operations that the clients invoked.
-    operations: usize,
+    operation_count: usize,
     nodes: usize,
     clients: usize,
     time_limit: Duration,
@@ -423,16 +428,16 @@ impl TrialSummary {
     /// Returns a score that estimates how hard the run is for a person to follow.
     fn size(&self) -> usize {
         let moves = self.attack.as_ref().map_or(0, RecordedAttack::move_count);
-        2 * self.operations + moves + self.nodes
+        2 * self.operation_count + moves + self.nodes
     }
 
     fn of(run: &Run) -> TrialSummary {
         let settings = run.settings();
         let failures = run.failure_kinds();
-        let (mut faults, mut witnesses, mut attack) = Default::default();
+        let (mut fault_kinds, mut witnesses, mut attack) = Default::default();
         if !failures.is_empty() {
             let explanation = explanation_of(run);
-            faults = explanation.faults(run.history());
+            fault_kinds = explanation.faults(run.history());
             attack = RecordedAttack::of(run, &explanation.operations());
             witnesses = Witnesses::of(
                 run.history(),
@@ -442,11 +447,11 @@ impl TrialSummary {
         }
         TrialSummary {
             failures,
-            faults,
+            fault_kinds,
             witnesses,
             attack,
-            decisions: run.outcome.decisions,
-            operations: run.operations(),
+            decision_counts: run.outcome.decisions,
+            operation_count: run.operations(),
             nodes: settings.nodes.len(),
             clients: settings.concurrency,
             time_limit: settings.time_limit,

@@ -64,7 +64,7 @@ fn read_may_miss_concurrent_write() {
 }
 
 #[test]
-fn lost_cas_is_detected() {
+fn competing_cas_with_two_winners_is_detected() {
     assert_invalid(
         "0 invoke write 1
          0 ok write 1
@@ -117,19 +117,19 @@ fn read_of_failed_write_is_detected() {
 
 #[test]
 fn unanswered_write_may_or_may_not_take_effect() {
-    let history_reading = |read: &str| {
+    let history_with_read_of = |value: &str| {
         format!(
             "0 invoke write 1
              0 ok write 1
              1 invoke write 3
              1 info write 3
              0 invoke read
-             0 ok read {read}"
+             0 ok read {value}"
         )
     };
-    assert_valid(&history_reading("1"));
-    assert_valid(&history_reading("3"));
-    assert_eq!(verdict(&history_reading("2")), Verdict::Invalid);
+    assert_valid(&history_with_read_of("1"));
+    assert_valid(&history_with_read_of("3"));
+    assert_eq!(verdict(&history_with_read_of("2")), Verdict::Invalid);
 }
 
 /// The second read of 3 could be explained only if the unanswered write took effect twice.
@@ -161,7 +161,7 @@ fn reapplied_unanswered_write_is_detected() {
 }
 
 #[test]
-fn equal_unanswered_writes_may_both_take_effect() {
+fn two_unanswered_writes_of_the_same_value_may_both_take_effect() {
     assert_valid(
         "0 invoke write 1
          0 ok write 1
@@ -223,7 +223,7 @@ fn readers_agreeing_on_write_order_are_valid() {
 }
 
 #[test]
-fn future_read_is_detected() {
+fn read_of_future_write_is_detected() {
     assert_invalid(
         "0 invoke read
          0 ok read 1
@@ -288,16 +288,16 @@ fn cas_from_nil_requires_unwritten_register() {
         "0 invoke cas [nil 1]
          0 ok cas [nil 1]",
     );
-    let again = "0 invoke cas [nil 1]
+    let repeated_cas = "0 invoke cas [nil 1]
          0 ok cas [nil 1]
          0 invoke cas [nil 1]
          0 ok cas [nil 1]";
-    assert_eq!(verdict(again), Verdict::Invalid);
+    assert_eq!(verdict(repeated_cas), Verdict::Invalid);
 }
 
 #[test]
-fn unanswered_cas_chain_can_explain_read() {
-    let chain = |read: &str| {
+fn read_may_see_result_of_two_unanswered_cas_operations() {
+    let history_with_last_read_of = |value: &str| {
         format!(
             "0 invoke write 1
              0 ok write 1
@@ -308,11 +308,11 @@ fn unanswered_cas_chain_can_explain_read() {
              0 invoke read
              0 ok read 3
              0 invoke read
-             0 ok read {read}"
+             0 ok read {value}"
         )
     };
-    assert_valid(&chain("3"));
-    assert_eq!(verdict(&chain("2")), Verdict::Invalid);
+    assert_valid(&history_with_last_read_of("3"));
+    assert_eq!(verdict(&history_with_last_read_of("2")), Verdict::Invalid);
 }
 
 #[test]
@@ -325,14 +325,14 @@ fn operation_without_completion_counts_as_unanswered() {
 }
 
 #[test]
-fn strict_nil_option_detects_lost_write() {
-    let lost = history("0 invoke write 3\n0 ok write 3\n1 invoke read nil\n1 ok read nil");
-    assert_eq!(check(&lost).verdict(), Verdict::Valid);
+fn lost_write_is_detected_if_nil_is_a_value() {
+    let lost_write = history("0 invoke write 3\n0 ok write 3\n1 invoke read nil\n1 ok read nil");
+    assert_eq!(check(&lost_write).verdict(), Verdict::Valid);
     let strict = Options {
         nil_is_a_value: true,
         ..Options::default()
     };
-    assert_eq!(check_with(&lost, &strict).verdict(), Verdict::Invalid);
+    assert_eq!(check_with(&lost_write, &strict).verdict(), Verdict::Invalid);
     let unwritten = history("1 invoke read nil\n1 ok read nil");
     assert_eq!(check_with(&unwritten, &strict).verdict(), Verdict::Valid);
 }

@@ -131,16 +131,16 @@ fn results_match_maelstrom_format() {
 
 #[test]
 fn keys_are_checked_independently() {
-    let clients = ClientConfig {
+    let client_config = ClientConfig {
         operations: 60,
         unanswered_fraction: 0.0,
         ..ClientConfig::default()
     };
     // The history of key 0 is valid. In the history of key 1, one read returns a random value in
     // `0..1000`.
-    let invalid = simulated::corrupt_one_read(&simulated::history(clients, 1, 1), 1000, 1);
+    let invalid = simulated::corrupt_one_read(&simulated::history(client_config, 1, 1), 1000, 1);
     let histories = [
-        simulated::history(clients, 0, 0),
+        simulated::history(client_config, 0, 0),
         invalid.expect("the history has reads"),
     ];
     let mut merged: Vec<Operation> = Vec::new();
@@ -173,20 +173,24 @@ fn keys_are_checked_independently() {
 fn long_single_key_history_stays_within_budget() {
     for (processes, values, unanswered_fraction) in [(20, 5, 0.03), (10, 5, 0.1), (10, 1000, 0.03)]
     {
-        let clients = ClientConfig {
+        let client_config = ClientConfig {
             processes,
             operations: 2_000,
             values,
             unanswered_fraction,
             ..ClientConfig::default()
         };
-        let valid = simulated::history(clients, 0, 0);
-        assert_eq!(check(&valid).verdict(), Verdict::Valid, "{clients:?}");
+        let valid = simulated::history(client_config, 0, 0);
+        assert_eq!(check(&valid).verdict(), Verdict::Valid, "{client_config:?}");
         // Change the result of one read to a random value below `i64::MAX`. Almost certainly, no
         // operation wrote that value.
         let invalid =
             simulated::corrupt_one_read(&valid, i64::MAX, 0).expect("the history has reads");
-        assert_eq!(check(&invalid).verdict(), Verdict::Invalid, "{clients:?}");
+        assert_eq!(
+            check(&invalid).verdict(),
+            Verdict::Invalid,
+            "{client_config:?}"
+        );
     }
 }
 
@@ -212,10 +216,13 @@ fn unanswered_writes_take_effect_at_most_once() {
         check(&unanswered_writes_then_reads(writes, reads)).verdict()
     };
     assert_eq!(verdict(&values, &reads), Verdict::Valid);
-    let one_read_twice = [&reads[..], &reads[150..151]].concat();
-    assert_eq!(verdict(&values, &one_read_twice), Verdict::Invalid);
-    let written_twice = [&values[..], &reads[150..151]].concat();
-    assert_eq!(verdict(&written_twice, &one_read_twice), Verdict::Valid);
+    let reads_with_repeat = [&reads[..], &reads[150..151]].concat();
+    assert_eq!(verdict(&values, &reads_with_repeat), Verdict::Invalid);
+    let writes_with_repeat = [&values[..], &reads[150..151]].concat();
+    assert_eq!(
+        verdict(&writes_with_repeat, &reads_with_repeat),
+        Verdict::Valid
+    );
 }
 
 /// This history has so many unanswered operations that neither of the checker's exact searches
@@ -227,7 +234,7 @@ fn value_reappearing_too_often_is_detected_among_many_unanswered_cas() {
     const VALUES: u32 = 20;
     let pairs = (0..VALUES).flat_map(|from| (0..VALUES).map(move |to| (from, to)));
     let pairs = pairs.filter(|(from, to)| from != to);
-    let cas = pairs
+    let cas_invocations = pairs
         .zip(0..)
         .map(|((from, to), process)| format!("{process} invoke cas [{from} {to}]"));
     // The reads require the register to become 0 twenty times, but only 19 `cas` operations set it
@@ -235,7 +242,7 @@ fn value_reappearing_too_often_is_detected_among_many_unanswered_cas() {
     let read_values = (0..VALUES).flat_map(|i| [0, 1 + i % 3, 4 + i % 7]);
     let reads = read_values.map(|value| format!("1000 invoke read\n1000 ok read {value}"));
     let initial_write = ["1000 invoke write 19\n1000 ok write 19".to_owned()].into_iter();
-    let entries: Vec<String> = initial_write.chain(cas).chain(reads).collect();
+    let entries: Vec<String> = initial_write.chain(cas_invocations).chain(reads).collect();
     let analysis = check(&history(&entries.join("\n")));
     assert_eq!(analysis.verdict(), Verdict::Invalid);
 }

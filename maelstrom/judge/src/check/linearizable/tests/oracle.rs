@@ -43,47 +43,48 @@ fn calls_of(history: &History) -> Vec<Call> {
 pub(super) fn is_linearizable(calls: &[Call]) -> bool {
     assert!(
         calls.len() <= 64,
-        "the set of finished calls must fit in a u64"
+        "the set of ordered calls must fit in a u64"
     );
-    can_finish(calls, 0, NIL, &mut BTreeSet::new())
+    can_order_remaining(calls, 0, NIL, &mut BTreeSet::new())
 }
 
 /// Returns whether the remaining calls can be ordered if the register currently holds `value`.
 /// `done` is the bit set of the calls that are already ordered. `dead_ends` caches the pairs of
 /// `done` and `value` that have failed.
-fn can_finish(
+fn can_order_remaining(
     calls: &[Call],
     done: u64,
     value: Symbol,
     dead_ends: &mut BTreeSet<(u64, Symbol)>,
 ) -> bool {
     let remaining = || (0..calls.len()).filter(|call| done & 1 << call == 0);
-    let Some(first_return) = remaining().filter_map(|call| calls[call].returned).min() else {
+    let Some(earliest_return) = remaining().filter_map(|call| calls[call].returned).min() else {
         return true;
     };
     if dead_ends.contains(&(done, value)) {
         return false;
     }
-    let can_complete = remaining().any(|call| {
+    let is_orderable = remaining().any(|call| {
         let next_value = match calls[call].op {
-            _ if calls[call].invoked > first_return => None,
+            _ if calls[call].invoked > earliest_return => None,
             RegisterOp::Read(read) => (read == value).then_some(value),
             RegisterOp::Write(written) => Some(written),
             RegisterOp::Cas(from, to) => (from == value).then_some(to),
         };
-        next_value.is_some_and(|value| can_finish(calls, done | 1 << call, value, dead_ends))
+        next_value
+            .is_some_and(|value| can_order_remaining(calls, done | 1 << call, value, dead_ends))
     });
-    if !can_complete {
+    if !is_orderable {
         dead_ends.insert((done, value));
     }
-    can_complete
+    is_orderable
 }
 
 /// Generates a variety of valid and invalid histories. Each history comes with its seed and its
 /// client configuration.
 fn histories() -> impl Iterator<Item = (u64, ClientConfig, History)> {
     (0..seed_count()).flat_map(|seed| {
-        let clients = ClientConfig {
+        let config = ClientConfig {
             processes: 2 + seed % 4,
             operations: if seed % 20 == 0 {
                 40
@@ -95,17 +96,17 @@ fn histories() -> impl Iterator<Item = (u64, ClientConfig, History)> {
             start_probability: [0.3, 0.6, 0.9][(seed / 7 % 3) as usize],
             reapply_probability: 0.0,
         };
-        let valid = simulated::history(clients, 0, seed);
-        let invalid = simulated::corrupt_one_read(&valid, clients.values, seed);
-        let faulty_clients = ClientConfig {
+        let valid = simulated::history(config, 0, seed);
+        let invalid = simulated::corrupt_one_read(&valid, config.values, seed);
+        let faulty_config = ClientConfig {
             reapply_probability: 0.7,
-            ..clients
+            ..config
         };
-        let reapplied = simulated::history(faulty_clients, 0, seed);
-        [valid, reapplied]
+        let with_reapplied_operations = simulated::history(faulty_config, 0, seed);
+        [valid, with_reapplied_operations]
             .into_iter()
             .chain(invalid)
-            .map(move |history| (seed, clients, history))
+            .map(move |history| (seed, config, history))
     })
 }
 
@@ -138,8 +139,8 @@ fn verdict_matches_brute_force() {
 
 #[test]
 fn atomic_register_history_is_linearizable() {
-    for (seed, clients, _) in histories() {
-        let history = simulated::history(clients, 7, seed);
+    for (seed, config, _) in histories() {
+        let history = simulated::history(config, 7, seed);
         assert_eq!(check(&history).verdict(), Verdict::Valid, "seed {seed}");
     }
 }
@@ -223,7 +224,7 @@ fn relaxed_sweep_has_no_false_rejections() {
 #[test]
 fn window_is_invalid_from_every_initial_state() {
     let mut windows_checked = 0;
-    for (seed, clients, history) in histories() {
+    for (seed, config, history) in histories() {
         let calls = calls_of(&history);
         let problem = Problem::new(&calls);
         let Outcome::NotLinearizable(frontier) = search(&problem, [NIL], 1_000_000) else {
@@ -264,7 +265,7 @@ fn window_is_invalid_from_every_initial_state() {
         let max_state = if window.from_start {
             0
         } else {
-            clients.values as Symbol + 1
+            config.values as Symbol + 1
         };
         for state in 0..=max_state {
             window_calls[0].op = RegisterOp::Write(state);

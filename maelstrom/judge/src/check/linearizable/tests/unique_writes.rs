@@ -110,13 +110,13 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
     // `violation.states` lists the values that the register could hold just before the violating call returns. Verify
     // each value by appending a read that returns it.
     for &state in &violation.states {
-        let last = Call {
+        let final_read = Call {
             op: RegisterOp::Read(state),
             invoked: end,
             returned: Some(end + 1),
         };
         assert!(
-            is_linearizable(&[&prefix[..], &[last]].concat()),
+            is_linearizable(&[&prefix[..], &[final_read]].concat()),
             "seed {seed}: {state}"
         );
     }

@@ -35,7 +35,7 @@ pub struct Prefix<'a> {
     end: usize,
     values: Vec<ValueUses>,
     /// The number of values whose setter definitely took effect.
-    set_count: usize,
+    values_definitely_set: usize,
 }
 
 impl<'a> Prefix<'a> {
@@ -46,10 +46,10 @@ impl<'a> Prefix<'a> {
             writes,
             end,
             values: vec![ValueUses::default(); writes.setters.len()],
-            set_count: 0,
+            values_definitely_set: 0,
         };
         for call in 0..writes.calls.len() {
-            if prefix.returned(call).is_some()
+            if prefix.return_time(call).is_some()
                 && let Some(value) = prefix.op(call).required_value()
             {
                 if prefix.op(call).written_value().is_none() {
@@ -62,7 +62,7 @@ impl<'a> Prefix<'a> {
             let Some(setter) = prefix.setter(value) else {
                 continue;
             };
-            prefix.set_count += 1;
+            prefix.values_definitely_set += 1;
             if let Some(replaced) = prefix.op(setter).required_value() {
                 let slot = &mut prefix.values[replaced as usize].replaced_by;
                 if let Some(other) = slot.replace(setter as u32) {
@@ -81,13 +81,13 @@ impl<'a> Prefix<'a> {
     }
 
     /// Returns the call's return time, if it returned within the prefix.
-    fn returned(&self, call: usize) -> Option<usize> {
+    fn return_time(&self, call: usize) -> Option<usize> {
         self.writes.calls[call]
             .returned
             .filter(|time| *time < self.end)
     }
 
-    fn invoked(&self, call: usize) -> usize {
+    fn invocation_time(&self, call: usize) -> usize {
         self.writes.calls[call].invoked
     }
 
@@ -97,10 +97,10 @@ impl<'a> Prefix<'a> {
             last_read,
             ..
         } = self.values[value as usize];
-        let is_first =
-            first_read.is_none_or(|other| self.returned(read) < self.returned(other as usize));
-        let is_last =
-            last_read.is_none_or(|other| self.invoked(read) > self.invoked(other as usize));
+        let is_first = first_read
+            .is_none_or(|other| self.return_time(read) < self.return_time(other as usize));
+        let is_last = last_read
+            .is_none_or(|other| self.invocation_time(read) > self.invocation_time(other as usize));
         let uses = &mut self.values[value as usize];
         if is_first {
             uses.first_read = Some(read as u32);
@@ -115,11 +115,12 @@ impl<'a> Prefix<'a> {
     fn mark_needed(&mut self, mut value: Symbol, mut call: usize) -> Result<(), Conflict> {
         while !std::mem::replace(&mut self.values[value as usize].is_needed, true) && value != NIL {
             let setter = self.writes.setters[value as usize];
-            let Some(setter) = setter.filter(|&setter| self.invoked(setter) < self.end) else {
+            let Some(setter) = setter.filter(|&setter| self.invocation_time(setter) < self.end)
+            else {
                 return Err(self.conflict(Reason::NeverSet(call), &[call]));
             };
             match self.op(setter).required_value() {
-                Some(replaced) if self.returned(setter).is_none() => {
+                Some(replaced) if self.return_time(setter).is_none() => {
                     (value, call) = (replaced, setter)
                 }
                 _ => break,
@@ -131,7 +132,8 @@ impl<'a> Prefix<'a> {
     /// Returns the call that set a value, if that call definitely took effect.
     fn setter(&self, value: Symbol) -> Option<usize> {
         let setter = self.writes.setters[value as usize]?;
-        let took_effect = self.returned(setter).is_some() || self.values[value as usize].is_needed;
+        let took_effect =
+            self.return_time(setter).is_some() || self.values[value as usize].is_needed;
         took_effect.then_some(setter)
     }
 
@@ -164,7 +166,7 @@ impl<'a> Prefix<'a> {
                 blocks.push(self.build_block(value, &mut values_in_blocks)?);
             }
         }
-        if values_in_blocks == self.set_count {
+        if values_in_blocks == self.values_definitely_set {
             Ok(blocks)
         } else {
             Err(self.cycle_conflict(&blocks))
@@ -209,7 +211,7 @@ impl<'a> Prefix<'a> {
         first_returned: usize,
         last_invoked: usize,
     ) -> Result<(), Conflict> {
-        if let Some(returned) = self.returned(first_returned) {
+        if let Some(returned) = self.return_time(first_returned) {
             if let (invoked, Some(earlier_call)) = block.invoked
                 && returned + 1 < invoked
             {
@@ -225,7 +227,7 @@ impl<'a> Prefix<'a> {
         }
         block.invoked = block
             .invoked
-            .max((self.invoked(last_invoked) + 1, Some(last_invoked)));
+            .max((self.invocation_time(last_invoked) + 1, Some(last_invoked)));
         Ok(())
     }
 
@@ -317,16 +319,16 @@ impl<'a> Prefix<'a> {
         for &call in calls {
             let mut next = Some(call);
             while let Some(call) = next.filter(|&call| involved_calls.insert(call)) {
-                let is_unanswered = self.returned(call).is_none();
+                let is_unanswered = self.return_time(call).is_none();
                 let value = self.op(call).written_value().filter(|_| is_unanswered);
                 next = value.and_then(|value| self.witness(value));
             }
         }
         let mut involved_calls: Vec<usize> = involved_calls.into_iter().collect();
-        involved_calls.sort_unstable_by_key(|&call| self.invoked(call));
+        involved_calls.sort_unstable_by_key(|&call| self.invocation_time(call));
         let returns = involved_calls
             .iter()
-            .filter_map(|&call| Some((self.returned(call)?, call)));
+            .filter_map(|&call| Some((self.return_time(call)?, call)));
         Conflict {
             reason,
             last_return: returns.max().expect("a conflict includes an answered call"),
@@ -344,9 +346,9 @@ impl<'a> Prefix<'a> {
         let mut dependent_calls =
             calls.filter(|&call| self.op(call).required_value() == Some(value));
         dependent_calls.find(|&call| {
-            let sets = self.op(call).written_value();
-            self.returned(call).is_some()
-                || sets.is_some_and(|value| self.values[value as usize].is_needed)
+            let written_value = self.op(call).written_value();
+            self.return_time(call).is_some()
+                || written_value.is_some_and(|value| self.values[value as usize].is_needed)
         })
     }
 
@@ -363,19 +365,19 @@ impl<'a> Prefix<'a> {
             .for_each(|(value, position)| positions[value as usize] = position);
         // The sort key of a call is `(position of its value, is_read, call)`. Each value's setter
         // therefore comes before the reads of that value.
-        let placed = (0..self.writes.calls.len()).filter_map(|call| {
+        let sort_keys = (0..self.writes.calls.len()).filter_map(|call| {
             let op = self.op(call);
             match op.written_value() {
                 Some(value) if self.setter(value).is_some() => {
                     Some((positions[value as usize], false, call))
                 }
-                None if self.returned(call).is_some() => {
+                None if self.return_time(call).is_some() => {
                     Some((positions[op.required_value()? as usize], true, call))
                 }
                 _ => None,
             }
         });
-        let mut linearization: Vec<(u32, bool, usize)> = placed.collect();
+        let mut linearization: Vec<(u32, bool, usize)> = sort_keys.collect();
         linearization.sort_unstable();
         linearization.into_iter().map(|(_, _, call)| call).collect()
     }

@@ -13,13 +13,13 @@ fn assert_invalid(expected: &str, text: &str) {
     assert_eq!(errors(text), expected);
     let analysis = analysis(text);
     assert_eq!(analysis.verdict(), Verdict::Invalid);
-    let has_proof = |finding: &Finding| !finding.operations.is_empty();
+    let cites_operations = |finding: &Finding| !finding.operations.is_empty();
     let findings = analysis.findings();
     // `empty-transaction-graph` means that nothing was tested, so that finding has no operations to
     // cite.
     let is_graph_empty = expected.contains("empty-transaction-graph");
     assert!(
-        is_graph_empty || findings.iter().all(has_proof),
+        is_graph_empty || findings.iter().all(cites_operations),
         "{findings:?}"
     );
     assert!(!findings.is_empty());
@@ -240,8 +240,8 @@ fn poll_before_send_is_invalid() {
 fn real_time_cycle_through_transaction_is_detected() {
     // Process 1 polls the message from process 0, and then sends a message that process 2 polls. If
     // process 2 completes before process 0 begins, these dependencies form a cycle.
-    let history = |polls_first| {
-        let (before, after) = if polls_first {
+    let history = |is_poll_first| {
+        let (before, after) = if is_poll_first {
             (POLL, SEND)
         } else {
             (SEND, POLL)

@@ -36,7 +36,7 @@ fn gaps_between_offsets_are_not_skips() {
 /// After an `assign`, process 1 jumps from offset 0 to offset 2. The jump is an error only if `"x"`
 /// has certainly remained assigned to the process.
 #[test]
-fn reassigned_key_keeps_its_poll_position() {
+fn poll_position_is_kept_if_key_stays_assigned() {
     let errors_after_assign = |kind: &str, keys: &str| {
         errors(&after_first_poll(&format!(
             "1 {kind} assign {keys}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]"
@@ -49,7 +49,7 @@ fn reassigned_key_keeps_its_poll_position() {
 }
 
 #[test]
-fn reassigned_key_keeps_its_send_position() {
+fn send_position_is_kept_if_key_stays_assigned() {
     let errors_after_assign = |keys: &str| {
         errors(&format!(
             r#"0 ok send [[:send "x" [1 8]]]
@@ -63,7 +63,7 @@ fn reassigned_key_keeps_its_send_position() {
 }
 
 #[test]
-fn position_is_reset_by_empty_list_but_not_by_failed_poll() {
+fn poll_resets_position_only_if_it_lists_the_key_without_messages() {
     let errors_after = |poll: &str| {
         let rest = format!("1 {poll}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]");
         errors(&after_first_poll(&rest))
@@ -82,7 +82,7 @@ fn new_process_may_start_at_any_offset() {
 }
 
 #[test]
-fn send_with_unknown_offset_is_not_ordered() {
+fn send_order_is_checked_only_once_the_offset_is_known() {
     let history = r#"0 ok send [[:send "x" [1 8]]]
                      0 info send [[:send "x" 7]]
                      1 ok poll [[:poll {"x" [[1 8]]}]]"#;
@@ -116,7 +116,7 @@ fn offset_conflict_is_resolved_as_in_maelstrom() {
 }
 
 #[test]
-fn duplicate_does_not_cause_false_lost_write() {
+fn polling_a_duplicate_does_not_prove_a_lost_write() {
     // Message 8 is at offset 1, and nobody polls it. A poll of a later message would normally prove
     // that message 8 was lost. The poll of message 7 at offset 2 does not prove this, because
     // message 7 is also at offset 0.
@@ -183,7 +183,7 @@ fn log_is_checked_even_if_maelstrom_would_crash() {
 /// A node may return `[message offset]` instead of `[offset message]`. The explanation points out
 /// this mistake only if the polled pairs, when swapped, match the sends.
 #[test]
-fn reversed_pairs_hint_requires_matching_sends() {
+fn hint_about_reversed_pairs_requires_matching_sends() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]"#;
     for (pairs, is_reversed) in [
@@ -204,7 +204,7 @@ fn reversed_pairs_hint_requires_matching_sends() {
 }
 
 #[test]
-fn empty_list_is_valid_if_key_is_read_later() {
+fn poll_may_list_a_key_without_messages_if_the_key_is_read_later() {
     let history = r#"1 ok poll [[:poll {"x" []}]]
                      0 ok send [[:send "x" [0 7]]]
                      1 ok poll [[:poll {"x" [[0 7]]}]]"#;

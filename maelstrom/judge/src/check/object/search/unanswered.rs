@@ -72,8 +72,8 @@ impl<M: Model> Search<'_, M> {
                 else {
                     continue;
                 };
-                let position = self.call_index.unanswered[call as usize].call;
-                let op = self.calls[position].op;
+                let index_in_calls = self.call_index.unanswered[call as usize].call;
+                let op = self.calls[index_in_calls].op;
                 // If an equal answered call is still pending, that call must be placed first.
                 if self
                     .unplaced_calls(config)
@@ -113,12 +113,13 @@ impl<M: Model> Search<'_, M> {
                         .entry(next_config.state.clone())
                         .or_default()
                         .push(next_config.used.clone());
-                    next_config.new_calls.push(position);
-                    let (layer, placed) = (next_config.layer, next_config.placed.len());
+                    next_config.new_calls.push(index_in_calls);
+                    let (old_layer, old_placed_count) =
+                        (next_config.layer, next_config.placed.len());
                     let next = self.place_reads(next_config);
                     // If the unanswered call made a pending read legal, this path ends. The main
                     // search takes over at the resulting configuration.
-                    if (next.layer, next.placed.len()) != (layer, placed) {
+                    if (next.layer, next.placed.len()) != (old_layer, old_placed_count) {
                         frame.moves.push(next);
                         continue;
                     }

@@ -184,11 +184,11 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
                     "{order:?} is not a linearization of {calls:#?}"
                 );
                 // The order must respect real time.
-                let later = order[position..]
+                let later_returns = order[position..]
                     .iter()
                     .filter_map(|&later| calls[later].returned);
                 assert!(
-                    later
+                    later_returns
                         .min()
                         .is_none_or(|returned| calls[call].invoked < returned)
                 );

@@ -17,9 +17,9 @@ use crate::edn::Value;
 
 /// Adds all non-cycle anomalies to `anomalies`.
 pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, anomalies: &mut Anomalies) {
-    for (key, list) in versions.keys() {
-        find_incompatible_orders(txns, key, list, anomalies);
-        find_dirty_updates(txns, key, list, anomalies);
+    for (key, key_versions) in versions.keys() {
+        find_incompatible_orders(txns, key, key_versions, anomalies);
+        find_dirty_updates(txns, key, key_versions, anomalies);
     }
     for (node, txn) in txns.committed() {
         check_internal_consistency(txns, txn, anomalies);
@@ -83,10 +83,10 @@ impl Read<'_, '_> {
         true
     }
 
-    fn check_duplicates(&self, list: &ListVersions<'_>, anomalies: &mut Anomalies) {
+    fn check_duplicates(&self, key_versions: &ListVersions<'_>, anomalies: &mut Anomalies) {
         // A key is *disputed* if some read is not a prefix of the key's longest read. If the key is
         // not disputed and its longest read has no duplicates, then no read has duplicates.
-        if !list.is_disputed && !list.has_duplicates {
+        if !key_versions.is_disputed && !key_versions.has_duplicates {
             return;
         }
         let mut counts: BTreeMap<&Value, usize> = BTreeMap::new();
@@ -96,22 +96,25 @@ impl Read<'_, '_> {
         counts.retain(|_, count| *count > 1);
         if let Some((element, count)) = counts.first_key_value() {
             anomalies.add(Anomaly::DuplicateElements, || {
-                let all = counts
+                let duplicates = counts
                     .iter()
                     .map(|(&element, &count)| (element.clone(), count.into()));
                 let reason = format_args!("{element} is in it {count} times");
-                self.build_example(vec![("duplicates", Value::Map(all.collect()))], reason)
+                self.build_example(
+                    vec![("duplicates", Value::Map(duplicates.collect()))],
+                    reason,
+                )
             });
         }
     }
 
     /// Reports each element of this read that was appended by a failed transaction (G1a).
-    fn check_aborted_read(&self, list: &ListVersions<'_>, anomalies: &mut Anomalies) {
-        if !list.has_failed_appends {
+    fn check_aborted_read(&self, key_versions: &ListVersions<'_>, anomalies: &mut Anomalies) {
+        if !key_versions.has_failed_appends {
             return;
         }
         for element in self.elements {
-            let writer = list.writer(element);
+            let writer = key_versions.writer(element);
             let writer = writer.map(|append| &self.txns.all[append.node()]);
             let Some(writer) = writer.filter(|writer| writer.is_failed()) else {
                 continue;
@@ -176,9 +179,9 @@ impl ExpectedList<'_> {
 
     /// Returns the expected list, with an ellipsis for an unknown prefix.
     fn to_edn(&self) -> Value {
-        let start = (!self.was_read).then(ellipsis);
+        let unknown_prefix = (!self.was_read).then(ellipsis);
         let elements = self.elements.iter().map(|element| (*element).clone());
-        Value::vector(start.into_iter().chain(elements))
+        Value::vector(unknown_prefix.into_iter().chain(elements))
     }
 }
 
@@ -237,10 +240,10 @@ fn ellipsis() -> Value {
 fn find_incompatible_orders(
     txns: &Transactions<'_>,
     key: Key,
-    list: &ListVersions<'_>,
+    key_versions: &ListVersions<'_>,
     anomalies: &mut Anomalies,
 ) {
-    if let Some(lists) = list.incompatible_reads {
+    if let Some(lists) = key_versions.incompatible_reads {
         anomalies.add(Anomaly::IncompatibleOrder, || {
             let key = txns.keys[key as usize];
             let readers = lists.map(|(_, reader)| reader);
@@ -261,22 +264,22 @@ fn find_incompatible_orders(
 fn find_dirty_updates(
     txns: &Transactions<'_>,
     key: Key,
-    list: &ListVersions<'_>,
+    key_versions: &ListVersions<'_>,
     anomalies: &mut Anomalies,
 ) {
-    if !list.has_failed_appends {
+    if !key_versions.has_failed_appends {
         return;
     }
-    let mut failed = None;
-    for (position, element) in list.elements.iter().enumerate() {
-        let Some(append) = list.last_writer(position + 1) else {
+    let mut first_failed_append = None;
+    for (position, element) in key_versions.elements.iter().enumerate() {
+        let Some(append) = key_versions.last_writer(position + 1) else {
             continue;
         };
         let txn = &txns.all[append.node()];
         if txn.is_failed() {
-            failed.get_or_insert((position, txn));
+            first_failed_append.get_or_insert((position, txn));
         } else if txn.is_ok()
-            && let Some((failed_position, failed)) = failed.take()
+            && let Some((failed_position, failed)) = first_failed_append.take()
         {
             anomalies.add(Anomaly::DirtyUpdate, || {
                 let key = txns.keys[key as usize];
@@ -285,12 +288,12 @@ fn find_dirty_updates(
                     "in key {key}, operation {} appended {} and failed: {}\n\
                      operation {} appended {element} after it: {}",
                     failed.index,
-                    list.elements[failed_position],
+                    key_versions.elements[failed_position],
                     format_transaction(&failed.value),
                     ok.index,
                     format_transaction(&ok.value),
                 );
-                let values = list.elements[failed_position..=position].to_vec();
+                let values = key_versions.elements[failed_position..=position].to_vec();
                 let txns_edn = [failed.to_edn(), ellipsis(), ok.to_edn()];
                 let edn = Value::map([
                     ("key", key.clone()),

@@ -75,10 +75,10 @@ fn write_skew_is_g2_and_allowed_under_snapshot_isolation() {
         &["[[:r x nil] [:append y 1]]", "[[:r y [1]] [:append x 1]]"],
         &[],
     );
-    let permitted = check_under("snapshot-isolation", &concurrent(&skew));
-    assert_reports(&permitted, &[]);
+    let snapshot_analysis = check_under("snapshot-isolation", &concurrent(&skew));
+    assert_reports(&snapshot_analysis, &[]);
     // `not` holds the weakest models that the history violates, even if they were not requested.
-    assert!(permitted.boundary().not.contains("repeatable-read"));
+    assert!(snapshot_analysis.boundary().not.contains("repeatable-read"));
 }
 
 #[test]
@@ -95,11 +95,11 @@ fn lost_update_is_also_read_skew() {
 #[test]
 fn lost_update_requires_read_before_write() {
     let first = "[[:r x nil] [:append x 1]]";
-    let blind = check_under(
+    let write_then_read = check_under(
         "cursor-stability",
         &concurrent(&[first, "[[:append x 2] [:r x nil]]"]),
     );
-    assert!(!blind.anomaly_types().contains(&"lost-update"));
+    assert!(!write_then_read.anomaly_types().contains(&"lost-update"));
     // This transaction appends again after its read, so it does read before it writes.
     let second = "[[:append x 2] [:r x nil] [:append x 3]]";
     let with_later_append = check_under("cursor-stability", &concurrent(&[first, second]));
@@ -204,46 +204,50 @@ fn unread_appends_are_ordered_last() {
     // No read returns element 2 of x, so the transaction that appends it must come after every read
     // of x. That transaction also appends to y. A reader that sees this append to y, but misses
     // element 2 of x, has read skew.
-    let (first, skew) = ("[[:append x 1]]", "[[:append x 2] [:append y 1]]");
-    let (reads, consistent_reads) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
-    assert_anomalies(&[first, skew, reads], &["G-single-item"]);
-    assert_anomalies(&[first, skew, consistent_reads], &[]);
+    let (first, second) = ("[[:append x 1]]", "[[:append x 2] [:append y 1]]");
+    let (skewed_reads, consistent_reads) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
+    assert_anomalies(&[first, second, skewed_reads], &["G-single-item"]);
+    assert_anomalies(&[first, second, consistent_reads], &[]);
 }
 
 #[test]
 fn verdict_is_unknown_if_transactions_share_no_key() {
-    let empty = check_under(
+    let analysis = check_under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:append y 1]]"]),
     );
-    assert_eq!(empty.verdict(), Verdict::Unknown);
+    assert_eq!(analysis.verdict(), Verdict::Unknown);
     let results = expect![[r#"
         {:also-not #{},
          :anomalies {:empty-transaction-graph true},
          :anomaly-types (:empty-transaction-graph),
          :not #{},
          :valid? :unknown}"#]];
-    results.assert_eq(&format!("{:#}", empty.to_edn()));
+    results.assert_eq(&format!("{:#}", analysis.to_edn()));
 }
 
 #[test]
-fn never_appended_element_aborts_analysis_if_reads_agree() {
+fn unwritten_element_makes_verdict_unknown_if_reads_agree() {
     // No transaction appends 7. Maelstrom's checker crashes on this history, so the verdict is
     // unknown.
-    let phantom = check_under(
+    let agreeing_reads = check_under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]"]),
     );
-    assert_eq!(phantom.verdict(), Verdict::Unknown);
-    assert!(phantom.aborts_run());
+    assert_eq!(agreeing_reads.verdict(), Verdict::Unknown);
+    assert!(agreeing_reads.aborts_run());
     let expected = expect!["nobody appended 7 to key x, which was read as [1 7]"];
-    expected.assert_eq(&phantom.explanation().expect("an explanation"));
+    expected.assert_eq(&agreeing_reads.explanation().expect("an explanation"));
 
     // If the reads also disagree about the order, the history is invalid.
-    let disputed = concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]", "[[:r x [7 1]]]"]);
-    let disputed = check_under("serializable", &disputed);
-    assert_eq!(disputed.verdict(), Verdict::Invalid);
-    assert!(disputed.anomaly_types().contains(&"incompatible-order"));
+    let conflicting_reads = concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]", "[[:r x [7 1]]]"]);
+    let conflicting_reads = check_under("serializable", &conflicting_reads);
+    assert_eq!(conflicting_reads.verdict(), Verdict::Invalid);
+    assert!(
+        conflicting_reads
+            .anomaly_types()
+            .contains(&"incompatible-order")
+    );
 }
 
 #[test]
@@ -257,7 +261,7 @@ fn malformed_transaction_makes_verdict_unknown() {
 /// The lost update also forms a G-single cycle. The explanation mentions that cycle, but does not
 /// describe it.
 #[test]
-fn explanation_only_names_cycle_caused_by_lost_update() {
+fn explanation_describes_lost_update_but_not_its_cycle() {
     let history = concurrent(&[
         "[[:r x nil] [:append x 1]]",
         "[[:r x nil] [:append x 2]]",

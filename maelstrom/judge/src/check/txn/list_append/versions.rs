@@ -100,7 +100,7 @@ impl<'h> ListVersions<'h> {
     fn index_appends(
         &mut self,
         txns: &Transactions<'h>,
-        mut yield_length: impl FnMut(Access, u32),
+        mut record_length: impl FnMut(Access, u32),
     ) {
         let (elements, length) = (self.elements, self.elements.len() as u32);
         self.sorted_indices = (0..length).collect();
@@ -120,8 +120,9 @@ impl<'h> ListVersions<'h> {
             let writer = appends.iter().find(|append| !is_failed(append));
             let writer = writer.unwrap_or(&appends[appends.len() - 1]);
             self.has_failed_appends |= is_failed(&writer);
-            let mut unfailed_appends = appends.iter().filter(|append| !is_failed(append));
-            if let (Some(first), Some(second)) = (unfailed_appends.next(), unfailed_appends.next())
+            let mut non_failed_appends = appends.iter().filter(|append| !is_failed(append));
+            if let (Some(first), Some(second)) =
+                (non_failed_appends.next(), non_failed_appends.next())
             {
                 self.duplicate_append
                     .get_or_insert((element, [first.1, second.1]));
@@ -140,7 +141,7 @@ impl<'h> ListVersions<'h> {
             }
             appends
                 .iter()
-                .for_each(|append| yield_length(append.1, length_before));
+                .for_each(|append| record_length(append.1, length_before));
         }
         self.appends = unique_appends;
     }

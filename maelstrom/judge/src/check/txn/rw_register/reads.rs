@@ -24,11 +24,11 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String
     for (node, txn) in txns.all.iter().enumerate() {
         for (step, micro_op) in txn.writes() {
             let write = Access::new(node, step);
-            let writer = writes
+            let chosen_write = writes
                 .entry((micro_op.key, micro_op.value))
                 .or_insert(write);
-            if txns.all[writer.node()].is_failed() {
-                *writer = write;
+            if txns.all[chosen_write.node()].is_failed() {
+                *chosen_write = write;
             }
         }
     }

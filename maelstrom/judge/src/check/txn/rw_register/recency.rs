@@ -41,8 +41,9 @@ pub fn for_each_successor<'h>(
         order::for_each_successor(spans, |earlier, later| {
             let ([_, last_version], [first_version, _]) = (versions[earlier], versions[later]);
             if last_version != first_version && !last_version.is_nil() && !first_version.is_nil() {
-                let operations = [earlier, later].map(|txn| spans[txn].1.unwrap_or_default());
-                yield_pair(key, last_version, first_version, operations);
+                let completion_indices =
+                    [earlier, later].map(|txn| spans[txn].1.unwrap_or_default());
+                yield_pair(key, last_version, first_version, completion_indices);
             }
         });
     }

@@ -73,17 +73,17 @@ fn two_updates_of_one_version_are_lost_update() {
 
 #[test]
 fn g1a_requires_write_that_definitely_failed() {
-    let other = "[[:w y 1]]";
+    let write_to_y = "[[:w y 1]]";
     let reads = "[[:r y 1] [:r x 1]]";
-    assert_anomalies(&["fail [[:w x 1]]", other, reads], &["G1a"]);
-    assert_anomalies(&["info [[:w x 1]]", other, reads], &[]);
+    assert_anomalies(&["fail [[:w x 1]]", write_to_y, reads], &["G1a"]);
+    assert_anomalies(&["info [[:w x 1]]", write_to_y, reads], &[]);
 }
 
 #[test]
 fn intermediate_read_is_g1b() {
-    let (write, other) = ("[[:w x 1] [:w x 2]]", "[[:w y 1]]");
-    assert_anomalies(&[write, other, "[[:r y 1] [:r x 1]]"], &["G1b"]);
-    assert_anomalies(&[write, other, "[[:r y 1] [:r x 2]]"], &[]);
+    let (write, write_to_y) = ("[[:w x 1] [:w x 2]]", "[[:w y 1]]");
+    assert_anomalies(&[write, write_to_y, "[[:r y 1] [:r x 1]]"], &["G1b"]);
+    assert_anomalies(&[write, write_to_y, "[[:r y 1] [:r x 2]]"], &[]);
 }
 
 #[test]
@@ -161,29 +161,29 @@ fn valid_history_has_no_anomalies_in_results() {
 }
 
 #[test]
-fn reading_value_with_two_writers_makes_verdict_unknown() {
+fn verdict_is_unknown_if_a_read_value_has_two_writers() {
     let writes = ["[[:w x 1]]", "[[:w x 1]]"];
-    let read = check_under(
+    let analysis = check_under(
         "serializable",
         &concurrent(&[writes[0], writes[1], "[[:r x 1]]"]),
     );
-    assert_eq!(read.verdict(), Verdict::Unknown);
-    assert!(!read.aborts_run());
+    assert_eq!(analysis.verdict(), Verdict::Unknown);
+    assert!(!analysis.aborts_run());
     let expected =
         expect!["value 1 was read from key x, but several transactions wrote it: operations 3, 4"];
-    expected.assert_eq(&read.explanation().expect("an explanation"));
+    expected.assert_eq(&analysis.explanation().expect("an explanation"));
     assert_anomalies(&[writes[0], writes[1], "[[:r x nil]]"], &[]);
 }
 
 #[test]
-fn reading_unwritten_value_only_adds_remark() {
-    let read = |value| concurrent(&["[[:w x 1]]", "[[:r x 1]]", value]);
-    let analysis = check_under("serializable", &read("[[:r x 99]]"));
+fn read_of_unwritten_value_is_a_remark_not_an_anomaly() {
+    let history_with = |txn| concurrent(&["[[:w x 1]]", "[[:r x 1]]", txn]);
+    let analysis = check_under("serializable", &history_with("[[:r x 99]]"));
     assert_reports(&analysis, &[]);
     expect!["1 of 2 reads returned a value that no transaction wrote, such as value 99 from key x in operation 5; the isolation checker ignores these reads"]
         .assert_eq(&analysis.remarks().join("\n"));
     assert!(
-        check_under("serializable", &read("[[:r x nil]]"))
+        check_under("serializable", &history_with("[[:r x nil]]"))
             .remarks()
             .is_empty()
     );

@@ -13,8 +13,8 @@ use crate::check::txn::graph::Access;
 use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
 use crate::edn::Value;
 
-/// Returns a transaction's external reads: the reads that are its first access to a key. Each read
-/// is paired with its position in the transaction.
+/// Returns a transaction's external reads: reads of keys that the transaction has not accessed
+/// before. Each read is paired with its position in the transaction.
 pub fn external_reads<'a, 'h>(
     txn: &'a Transaction<'h>,
 ) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
@@ -71,15 +71,15 @@ impl<'h> Versions<'h> {
         let mut registers = vec![Register::default(); txns.keys.len()];
         // `node` identifies the transaction, which is a node of the dependency graph.
         for (node, txn) in txns.committed() {
-            for (step, read) in external_reads(txn) {
+            for (position, read) in external_reads(txn) {
                 let readers = &mut registers[read.key as usize].readers;
-                readers.push((read.value, Access::new(node, step)));
+                readers.push((read.value, Access::new(node, position)));
             }
-            for (step, write) in external_writes(txn) {
+            for (position, write) in external_writes(txn) {
                 let register = &mut registers[write.key as usize];
                 register
                     .writers
-                    .push((write.value, Access::new(node, step)));
+                    .push((write.value, Access::new(node, position)));
                 // If this transaction also read the key, the version that it read precedes the
                 // version that it wrote. A transaction has at most one external read per key, so
                 // that read would be the last element of `readers`.
@@ -166,12 +166,12 @@ impl<'h> Versions<'h> {
 /// strongly connected component with more than one version.
 fn cyclic_components<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
     let mut versions = Interner::default();
-    let mut links = Vec::new();
+    let mut edges = Vec::new();
     for (next, predecessors) in &register.predecessors {
         let predecessors = predecessors.keys();
-        links.extend(predecessors.map(|version| (versions.intern(version), versions.intern(next))));
+        edges.extend(predecessors.map(|version| (versions.intern(version), versions.intern(next))));
     }
-    let components = Components::from_edges(versions.values.len(), links.into_iter());
+    let components = Components::from_edges(versions.values.len(), edges.into_iter());
     let cycles = components.members.into_iter();
     let cycles = cycles.filter(|cycle| cycle.len() > 1).map(|cycle| {
         let cycle = cycle.into_iter().map(|version| versions.values[version]);
@@ -185,16 +185,17 @@ fn cyclic_components<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
 /// Describes a cycle of versions for the anomaly report.
 fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Example {
     // Follow predecessors until a version repeats. Each edge is `(older, newer, operations)`.
-    let (mut steps, mut newer) = (Vec::new(), cycle[0]);
-    while steps.iter().all(|(_, visited, _)| *visited != newer) {
+    let (mut edges, mut newer) = (Vec::new(), cycle[0]);
+    while edges.iter().all(|(_, visited, _)| *visited != newer) {
         let mut predecessors = register.predecessors[newer].iter();
-        let step = predecessors.rfind(|(older, _)| cycle.contains(older));
-        let (older, operations) = step.expect("each version of a cycle has a predecessor in it");
-        steps.push((*older, std::mem::replace(&mut newer, older), *operations));
+        let predecessor = predecessors.rfind(|(older, _)| cycle.contains(older));
+        let (older, operations) =
+            predecessor.expect("each version of a cycle has a predecessor in it");
+        edges.push((*older, std::mem::replace(&mut newer, older), *operations));
     }
     let mut text = format!("the versions of key {key} form a cycle, so they have no order");
     let mut operations = Vec::new();
-    for (older, newer, [a, b]) in steps.into_iter().skip_while(|step| step.1 != newer) {
+    for (older, newer, [a, b]) in edges.into_iter().skip_while(|edge| edge.1 != newer) {
         text += &if a == b {
             format!("\noperation {a} read value {older} and then wrote value {newer}")
         } else {

@@ -8,12 +8,12 @@ use crate::check::txn::components::Components;
 
 /// The maximum number of edges that a `PathFinder` visits in all its searches together. Beyond this
 /// limit, it stops looking for shorter cycles.
-const MAX_LINKS_VISITED: usize = 1_000_000;
+const MAX_EDGES_VISITED: usize = 1_000_000;
 
-/// Returns the `pivots` that lie on a cycle. A pivot lies on a cycle if `links` contains a path
+/// Returns the `pivots` that lie on a cycle. A pivot lies on a cycle if `edges` contains a path
 /// from the pivot's target back to its source.
 ///
-/// The function first sorts the strongly connected components of `links` topologically. If a
+/// The function first sorts the strongly connected components of `edges` topologically. If a
 /// pivot's target comes after its source in that order, there can be no path back. This test
 /// eliminates nearly all pivots if the nodes are transactions in chronological order.
 ///
@@ -28,17 +28,17 @@ const MAX_LINKS_VISITED: usize = 1_000_000;
 pub fn pivots_on_cycles(
     node_count: usize,
     pivots: &[(usize, usize)],
-    links: &[(usize, usize)],
+    edges: &[(usize, usize)],
 ) -> Vec<(usize, usize)> {
     // The components are numbered in topological order.
-    let component_of = Components::from_edges(node_count, links.iter().copied()).component_of;
-    let mut component_links: Vec<(usize, usize)> = links
+    let component_of = Components::from_edges(node_count, edges.iter().copied()).component_of;
+    let mut component_edges: Vec<(usize, usize)> = edges
         .iter()
-        .map(|&(first, second)| (component_of[first], component_of[second]))
-        .filter(|(first, second)| first != second)
+        .map(|&(source, target)| (component_of[source], component_of[target]))
+        .filter(|(source, target)| source != target)
         .collect();
-    component_links.sort();
-    component_links.dedup();
+    component_edges.sort();
+    component_edges.dedup();
 
     let mut candidates: Vec<usize> = (0..pivots.len())
         .filter(|&pivot| component_of[pivots[pivot].1] <= component_of[pivots[pivot].0])
@@ -47,16 +47,19 @@ pub fn pivots_on_cycles(
     let mut on_cycle = vec![false; pivots.len()];
     let mut reached = vec![0_u128; node_count];
     for batch in candidates.chunks(u128::BITS as usize) {
-        let ends = batch.iter().map(|&pivot| component_of[pivots[pivot].0]);
-        let (start, end) = (component_of[pivots[batch[0]].1], ends.max().unwrap_or(0));
+        let source_components = batch.iter().map(|&pivot| component_of[pivots[pivot].0]);
+        let (start, end) = (
+            component_of[pivots[batch[0]].1],
+            source_components.max().unwrap_or(0),
+        );
         reached[start..=end].fill(0);
         for (bit, &pivot) in batch.iter().enumerate() {
             reached[component_of[pivots[pivot].1]] |= 1 << bit;
         }
-        let links = &component_links[component_links.partition_point(|link| link.0 < start)..];
-        for &(first, second) in links.iter().take_while(|link| link.0 < end) {
-            if second <= end {
-                reached[second] |= reached[first];
+        let edges = &component_edges[component_edges.partition_point(|edge| edge.0 < start)..];
+        for &(source, target) in edges.iter().take_while(|edge| edge.0 < end) {
+            if target <= end {
+                reached[target] |= reached[source];
             }
         }
         for (bit, &pivot) in batch.iter().enumerate() {
@@ -73,45 +76,45 @@ pub fn pivots_on_cycles(
 /// Reusable state for repeated breadth-first searches in one graph.
 pub struct PathFinder {
     /// For each node, the targets of its outgoing edges.
-    links: Vec<Vec<usize>>,
+    successors: Vec<Vec<usize>>,
     /// For each node, a pair `(parent, search number)`. The number identifies the last search that
     /// reached the node, and `parent` is the node's predecessor in that search.
     parents: Vec<(usize, usize)>,
     /// The number of searches so far, which is also the number of the current search.
     search_count: usize,
     /// The number of edges that all searches together have visited.
-    links_visited: usize,
+    edges_visited: usize,
 }
 
 impl PathFinder {
     /// Builds a graph with `node_count` nodes and the given edges.
     pub fn new(node_count: usize, edges: impl Iterator<Item = (usize, usize)>) -> PathFinder {
-        let mut links = vec![Vec::new(); node_count];
-        edges.for_each(|(first, second)| links[first].push(second));
+        let mut successors = vec![Vec::new(); node_count];
+        edges.for_each(|(source, target)| successors[source].push(target));
         PathFinder {
-            links,
+            successors,
             parents: vec![(0, 0); node_count],
             search_count: 0,
-            links_visited: 0,
+            edges_visited: 0,
         }
     }
 
     /// Returns the nodes of the shortest cycle that contains one of the `pivots` and satisfies
     /// `is_acceptable`. The caller must pass only pivots that lie on some cycle. If the searches
-    /// exceed `MAX_LINKS_VISITED`, this method returns the shortest cycle found so far.
+    /// exceed `MAX_EDGES_VISITED`, this method returns the shortest cycle found so far.
     pub fn shortest_cycle(
         &mut self,
         pivots: impl Iterator<Item = (usize, usize)>,
         is_acceptable: impl Fn(&[usize]) -> bool,
     ) -> Option<Vec<usize>> {
         let mut best: Option<Vec<usize>> = None;
-        for (first, second) in pivots {
+        for (source, target) in pivots {
             let max_nodes = best.as_ref().map_or(usize::MAX, |best| best.len() - 1);
-            if max_nodes < 2 || self.links_visited > MAX_LINKS_VISITED {
+            if max_nodes < 2 || self.edges_visited > MAX_EDGES_VISITED {
                 break;
             }
             best = self
-                .shortest_path(second, first, max_nodes)
+                .shortest_path(target, source, max_nodes)
                 .filter(|path| is_acceptable(path))
                 .or(best);
         }
@@ -131,8 +134,8 @@ impl PathFinder {
             if length == max_nodes {
                 break;
             }
-            self.links_visited += self.links[node].len();
-            for &next in &self.links[node] {
+            self.edges_visited += self.successors[node].len();
+            for &next in &self.successors[node] {
                 if self.parents[next].1 != self.search_count {
                     self.parents[next] = (node, self.search_count);
                     queue.push_back((next, length + 1));
@@ -163,8 +166,8 @@ mod tests {
         // node, and every third of those nodes has an edge back to node 0.
         let n = 600;
         let pivots: Vec<_> = (1..n).map(|i| (0, i)).collect();
-        let links: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (i, 0)).collect();
-        let actual = pivots_on_cycles(n, &pivots, &links);
+        let edges: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (i, 0)).collect();
+        let actual = pivots_on_cycles(n, &pivots, &edges);
         let expected: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (0, i)).collect();
         assert_eq!(actual, expected);
     }
@@ -173,15 +176,15 @@ mod tests {
         #![proptest_config(deterministic())]
         #[test]
         fn pivots_on_cycles_matches_breadth_first_search(
-            links in prop::collection::vec((0..20_usize, 0..20_usize), 0..40),
+            edges in prop::collection::vec((0..20_usize, 0..20_usize), 0..40),
             pivots in prop::collection::vec((0..20_usize, 0..20_usize), 0..300),
         ) {
-            let mut paths = PathFinder::new(20, links.iter().copied());
-            let mut has_path_back = |&(first, second): &(usize, usize)| {
-                paths.shortest_path(second, first, usize::MAX).is_some()
+            let mut paths = PathFinder::new(20, edges.iter().copied());
+            let mut has_path_back = |&(source, target): &(usize, usize)| {
+                paths.shortest_path(target, source, usize::MAX).is_some()
             };
             let expected: Vec<_> = pivots.iter().copied().filter(&mut has_path_back).collect();
-            prop_assert_eq!(pivots_on_cycles(20, &pivots, &links), expected);
+            prop_assert_eq!(pivots_on_cycles(20, &pivots, &edges), expected);
         }
     }
 }

@@ -9,18 +9,18 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn graph(nodes: usize, links: &[(Node, Node, Relation)]) -> Graph {
-    Graph::build(nodes, |node, add_edge| {
+fn graph(node_count: usize, links: &[(Node, Node, Relation)]) -> Graph {
+    Graph::build(node_count, |node, add_edge| {
         let links = links.iter().filter(|link| link.1 == node);
-        links.for_each(|&(first, _, relation)| add_edge(first, relation));
+        links.for_each(|&(from, _, relation)| add_edge(from, relation));
     })
 }
 
 use Relation::{Realtime, Rw, Wr, Ww};
 
 /// Returns the shape, order and length of each cycle that the search finds.
-fn find_classes(nodes: usize, links: &[(Node, Node, Relation)]) -> Vec<(Shape, Order, usize)> {
-    let cycles = cycles(&graph(nodes, links), &RealTime::default()).into_iter();
+fn find_classes(node_count: usize, links: &[(Node, Node, Relation)]) -> Vec<(Shape, Order, usize)> {
+    let cycles = cycles(&graph(node_count, links), &RealTime::default()).into_iter();
     cycles
         .map(|cycle| (cycle.class.shape, cycle.class.order, cycle.nodes.len()))
         .collect()
@@ -82,7 +82,7 @@ fn implied_classes_are_omitted() {
 }
 
 #[test]
-fn g0_detour_does_not_separate_anti_dependencies() {
+fn detour_through_a_g0_cycle_does_not_make_a_g2_nonadjacent() {
     // The cycle 0 → 1 → 3 → 0 is a G2, because its two anti-dependencies are adjacent. Inserting
     // the G0 cycle 1 → 2 → 1 would separate them, but would visit node 1 twice. The search must not
     // report that walk as a G-nonadjacent.
@@ -103,19 +103,19 @@ fn each_component_is_searched_separately() {
 }
 
 #[test]
-fn all_relations_of_a_link_are_considered() {
+fn all_relations_between_two_transactions_are_considered() {
     // Each of two transactions overwrote a value that the other had read (write skew). In addition,
     // transaction 0 ended before transaction 1 began.
-    let skew = [(0, 1, Rw), (0, 1, Realtime), (1, 0, Rw)];
+    let write_skew = [(0, 1, Rw), (0, 1, Realtime), (1, 0, Rw)];
     assert_eq!(
-        find_classes(2, &skew),
+        find_classes(2, &write_skew),
         [
             (Shape::G2, Order::Data, 2),
             (Shape::GSingle, Order::Realtime, 2)
         ]
     );
     assert_eq!(
-        find_classes(2, &[skew[0], skew[2]]),
+        find_classes(2, &[write_skew[0], write_skew[2]]),
         [(Shape::G2, Order::Data, 2)]
     );
     // Each transaction read and overwrote the other's write, so the write dependencies alone form a
@@ -180,10 +180,10 @@ proptest! {
         for class in &all {
             // The search is allowed to miss a G-nonadjacent cycle (also called a long fork) if that
             // cycle overlaps a G0 or G1c cycle.
-            let is_hidden_fork = class.shape == Shape::GNonadjacent
+            let may_be_missed = class.shape == Shape::GNonadjacent
                 && found.iter().any(|found| found.shape <= Shape::G1c);
             let is_implied = found.iter().any(|found| found.implies(*class));
-            prop_assert!(is_implied || is_hidden_fork, "{class:?} is not implied by {found:?}");
+            prop_assert!(is_implied || may_be_missed, "{class:?} is not implied by {found:?}");
         }
     }
 }

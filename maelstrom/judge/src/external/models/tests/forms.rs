@@ -140,8 +140,13 @@ fn third_party_formats_get_expected_verdicts() {
             let analysis = case.model.check_transcript(&transcript, &case.options);
             let verdict = analysis.verdict().name();
             case.options.verdicts_only = true;
-            let quick_analysis = case.model.check_transcript(&transcript, &case.options);
-            assert_eq!(quick_analysis.verdict().name(), verdict, "{}", case.name);
+            let verdict_only_analysis = case.model.check_transcript(&transcript, &case.options);
+            assert_eq!(
+                verdict_only_analysis.verdict().name(),
+                verdict,
+                "{}",
+                case.name
+            );
             let text = analysis.explanation().unwrap_or_default() + &analysis.remarks().join("\n");
             let is_expected =
                 verdict == case.expected_verdict && text.contains(&case.expected_text);
@@ -203,8 +208,8 @@ fn remarks_mention_assumption_or_overriding_option() {
             "line 1 is not an operation",
         ),
     ] {
-        let notes = remarks_for(model, text, &Options::default());
-        assert!(notes.contains(expected_fragment), "{text}\n{notes}");
+        let remarks = remarks_for(model, text, &Options::default());
+        assert!(remarks.contains(expected_fragment), "{text}\n{remarks}");
     }
 }
 

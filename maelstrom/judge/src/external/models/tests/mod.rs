@@ -317,7 +317,7 @@ fn long_counterexample_is_truncated_to_its_last_operations() {
 }
 
 #[test]
-fn unseen_message_verdict_notes_final_poll_assumption() {
+fn unseen_message_gets_a_remark_about_final_polls() {
     let remarks = |polled_records: &str| {
         let history = format!(
             "send [[:send 1 5]] -> [[:send 1 [0 5]]]; send [[:send 1 6]] -> [[:send 1 [1 6]]]; \
@@ -335,7 +335,7 @@ fn unseen_message_verdict_notes_final_poll_assumption() {
 }
 
 #[test]
-fn duplicate_send_makes_duplicate_poll_inconclusive() {
+fn verdict_is_unknown_if_a_duplicated_message_was_sent_twice() {
     // The poll returns message 5 at two offsets. That is an anomaly if 5 was sent once, but proves
     // nothing if it was sent twice.
     let send = |offset| format!("send [[:send 1 5]] -> [[:send 1 [{offset} 5]]];");

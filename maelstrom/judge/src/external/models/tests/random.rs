@@ -26,12 +26,12 @@ static OPERATION_TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 i
 /// dequeue, its result comes from `wrong_result`.
 fn generate(
     rng: &mut ChaCha8Rng,
-    operation: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
+    sample_request: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
     mut apply_operation: impl FnMut(&str, &Value) -> Value,
     wrong_result: impl Fn(&mut ChaCha8Rng) -> Value,
 ) -> History {
     let count = rng.random_range(2..8);
-    let requests: Vec<_> = (0..count).map(|index| operation(rng, index)).collect();
+    let requests: Vec<_> = (0..count).map(|index| sample_request(rng, index)).collect();
     // Each event is `(time, operation index, phase)`. The phase is 0 when the operation is invoked,
     // 1 when it takes effect, and 2 when it completes.
     let mut events: Vec<(u32, usize, u8)> = Vec::new();
@@ -79,7 +79,7 @@ fn generate(
 
 /// Returns the operations that took effect or may have taken effect. The history must have only one
 /// object.
-fn attempts(model: &str, history: &History) -> Vec<Attempt> {
+fn possibly_effective_operations(model: &str, history: &History) -> Vec<Attempt> {
     let (transcript, options) = (Transcript::from(history), Options::default());
     let objects = Objects::new(&transcript, find(model).expect(model), &options);
     let objects = objects.unwrap_or_else(|analysis| panic!("{analysis:?}"));
@@ -92,14 +92,15 @@ fn attempts(model: &str, history: &History) -> Vec<Attempt> {
 fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     let (case_count, mut valid_count) = (cases(1000), 0);
     for seed in 0..case_count {
-        let (fast_result, search_verdict, history) = run_case(&mut ChaCha8Rng::seed_from_u64(seed));
+        let (fast_verdict, reference_verdict, history) =
+            run_case(&mut ChaCha8Rng::seed_from_u64(seed));
         assert_eq!(
-            fast_result,
-            search_verdict,
+            fast_verdict,
+            reference_verdict,
             "seed {seed}\n{}",
             history.to_lines(Operation::text_line)
         );
-        valid_count += u64::from(fast_result == Verdict::Valid);
+        valid_count += u64::from(fast_verdict == Verdict::Valid);
     }
     assert!(
         (case_count / 4..case_count * 9 / 10).contains(&valid_count),
@@ -116,7 +117,7 @@ fn compare_collection_checkers(
 ) {
     assert_verdicts_agree(|rng| {
         let mut contents: Vec<Value> = Vec::new();
-        let operation = |rng: &mut ChaCha8Rng, index: usize| {
+        let sample_request = |rng: &mut ChaCha8Rng, index: usize| {
             if rng.random_bool(0.5) {
                 ("enqueue", Value::from(index))
             } else {
@@ -135,14 +136,14 @@ fn compare_collection_checkers(
             7 => Value::Nil,
             element => Value::from(element),
         };
-        let history = generate(rng, operation, apply_operation, wrong_result);
-        let attempts = attempts(name, &history);
+        let history = generate(rng, sample_request, apply_operation, wrong_result);
+        let attempts = possibly_effective_operations(name, &history);
         let search_result = object::check_attempts(&collection, &attempts, "it");
-        let fast_result = find(name)
+        let fast_verdict = find(name)
             .unwrap()
             .check(&history, &Options::default())
             .verdict();
-        (fast_result, search_result.verdict, history)
+        (fast_verdict, search_result.verdict, history)
     });
 }
 
@@ -157,7 +158,7 @@ fn collection_checkers_agree_with_the_general_search() {
 fn register_fast_path_agrees_with_the_full_check() {
     assert_verdicts_agree(|rng| {
         let mut contents = Value::Nil;
-        let operation = |rng: &mut ChaCha8Rng, _: usize| {
+        let sample_request = |rng: &mut ChaCha8Rng, _: usize| {
             let [from, to] = [0; 2].map(|_| Value::from(rng.random_range(0..4)));
             match rng.random_range(0..5) {
                 0 => ("cas", Value::vector([from, to])),
@@ -173,7 +174,7 @@ fn register_fast_path_agrees_with_the_full_check() {
             contents = to.clone();
             argument.clone()
         };
-        let history = generate(rng, operation, apply_operation, |rng| {
+        let history = generate(rng, sample_request, apply_operation, |rng| {
             rng.random_range(0..4).into()
         });
         let verdict = |verdicts_only| {
@@ -221,7 +222,7 @@ impl Model for GrowOnlySet {
 fn set_checker_agrees_with_the_general_search() {
     assert_verdicts_agree(|rng| {
         let mut contents: BTreeSet<Value> = BTreeSet::new();
-        let operation = |rng: &mut ChaCha8Rng, _: usize| {
+        let sample_request = |rng: &mut ChaCha8Rng, _: usize| {
             if rng.random_bool(0.5) {
                 ("add", Value::from(rng.random_range(0..5)))
             } else {
@@ -239,8 +240,8 @@ fn set_checker_agrees_with_the_general_search() {
             let elements = (0..5).filter(|_| rng.random_bool(0.5));
             Value::vector(elements.collect::<Vec<i32>>())
         };
-        let history = generate(rng, operation, apply_operation, wrong_result);
-        let attempts = attempts("set", &history);
+        let history = generate(rng, sample_request, apply_operation, wrong_result);
+        let attempts = possibly_effective_operations("set", &history);
         let calls: Vec<_> = attempts
             .iter()
             .map(|attempt| Call {
@@ -269,10 +270,10 @@ fn set_checker_agrees_with_the_general_search() {
             .any(|call| call.op.is_err() && call.returned.is_some());
         if fast_result.verdict == Verdict::Valid {
             let mut state = BTreeSet::new();
-            for operation in &fast_result.order {
+            for invocation_index in &fast_result.order {
                 let call = calls
                     .iter()
-                    .find(|call| call.invoked == *operation)
+                    .find(|call| call.invoked == *invocation_index)
                     .unwrap();
                 state = GrowOnlySet
                     .step(&state, &call.op)

@@ -133,8 +133,9 @@ impl DraftEntry {
         if !is_single_entry && self.has_invocations {
             self.use_start_or_end_as_time(kind);
         }
-        let is_header = kind.is_none() && (!is_single_entry || self.get(Field::Value).is_absent());
-        if is_header && !self.is_operation() {
+        let may_be_header =
+            kind.is_none() && (!is_single_entry || self.get(Field::Value).is_absent());
+        if may_be_header && !self.is_operation() {
             self.skip_non_operation(transcript);
             return Ok(());
         }
@@ -276,11 +277,11 @@ impl DraftEntry {
         let Some(name) = text.or(constant.as_deref()) else {
             return;
         };
-        let meaning = transcript.dialect.map_operation(name);
-        if meaning == name && !has_function_field {
+        let mapped_name = transcript.dialect.map_operation(name);
+        if mapped_name == name && !has_function_field {
             return;
         }
-        let function = transcript.cells.keyword(meaning);
+        let function = transcript.cells.keyword(mapped_name);
         self.take_field(source_field);
         self.set(
             ResolvedField {

@@ -49,9 +49,10 @@ impl Transcript {
         if self.dialect.order() != Some(Order::Time) {
             return Ok(());
         }
-        let is_timed = |entry: &Entry| entry.client().is_none() || !entry.timestamp.is_none();
+        let has_time_if_needed =
+            |entry: &Entry| entry.client().is_none() || !entry.timestamp.is_none();
         ensure!(
-            self.has_single_entry_operations || self.entries.iter().all(is_timed),
+            self.has_single_entry_operations || self.entries.iter().all(has_time_if_needed),
             "--order is time, and not every operation has a time"
         );
         self.first_ambiguous_tie = sort_by_time(&mut self.entries);
@@ -71,7 +72,11 @@ impl Transcript {
                 "the operation in line {line} ends before it begins"
             ));
         }
-        if inverted_line.is_some() || self.dialect.has_invocations() || self.pairs().1 {
+        if inverted_line.is_some() || self.dialect.has_invocations() {
+            return;
+        }
+        let (_, are_clients_sequential) = self.pairs();
+        if are_clients_sequential {
             return;
         }
         let client_entries = self
@@ -89,6 +94,7 @@ impl Transcript {
     /// be sorted by time, so that the completion of such an operation comes before its invocation.
     fn first_inverted_interval_line(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
+        // `has_single_value` marks the single-entry operations that have no separate response field.
         let mut interval_entries = self.entries.iter().filter(|entry| entry.has_single_value);
         let inverted_entry = interval_entries.find(|entry| {
             let has_begun = &mut has_begun[entry.operation_id as usize];

@@ -133,10 +133,10 @@ impl Transcript {
             if !entry.has_returned() {
                 continue;
             }
-            let (mut has_found_flag, mut flag_name) = (false, None);
+            let (mut uses_found_flag, mut flag_name) = (false, None);
             let entry_signals = self.extra_fields(&entry).filter_map(|field| {
                 let signal = signals.get(&entry, field)?;
-                has_found_flag |= field.field == Field::Found;
+                uses_found_flag |= field.field == Field::Found;
                 flag_name = flag_name.or((field.field == Field::Success).then_some(field.name));
                 Some(signal)
             });
@@ -145,7 +145,7 @@ impl Transcript {
             // "not found" status, in contrast, counts as a failure.
             let found_nothing = answer_kind == Some(AnswerKind::Empty);
             let kind = answer_kind
-                .filter(|_| !(found_nothing && has_found_flag))
+                .filter(|_| !(found_nothing && uses_found_flag))
                 .map_or(Kind::Ok, AnswerKind::outcome);
             let stats = stats_by_function.entry(entry.function).or_default();
             stats.completion_count += 1;
@@ -165,10 +165,10 @@ impl Transcript {
             {
                 let [function, flag_name] =
                     [function, flag_name].map(|name| self.cells.interned_text(name));
-                let ignore = option("field", "ignore", flag_name);
+                let ignore_option = option("field", "ignore", flag_name);
                 self.notes.push(format!(
                     "according to the field {flag_name:?}, no {function} succeeded; if it is not a success flag, use \
-                     {ignore}"
+                     {ignore_option}"
                 ));
             }
         }

@@ -67,8 +67,8 @@ impl Transcript {
                     _ => None,
                 });
         let first_free_number = numbers_plus_one.max().unwrap_or(0);
-        let mut numbers: BTreeMap<&str, u64> = BTreeMap::new();
-        let mut name_read_as_nemesis = None;
+        let mut number_by_name: BTreeMap<&str, u64> = BTreeMap::new();
+        let mut name_treated_as_nemesis = None;
         for entry in &mut self.entries {
             let number = match &recorded_by_cell[&entry.process.bits()] {
                 RecordedProcess::Number(number) => Some(*number),
@@ -77,13 +77,13 @@ impl Transcript {
                 {
                     // Treat the process as the nemesis. If it has an entry other than `info`, it
                     // may really be a client, so remember its name for a note to the user.
-                    name_read_as_nemesis = name_read_as_nemesis
+                    name_treated_as_nemesis = name_treated_as_nemesis
                         .or(entry.kind.filter(|kind| *kind != Kind::Info).map(|_| name));
                     None
                 }
                 RecordedProcess::Name(name) => {
-                    let next = first_free_number + numbers.len() as u64;
-                    Some(*numbers.entry(name).or_insert(next))
+                    let next = first_free_number + number_by_name.len() as u64;
+                    Some(*number_by_name.entry(name).or_insert(next))
                 }
                 RecordedProcess::Nemesis => None,
                 // An `info` entry without a process is either a fault or a client's completion. It
@@ -97,7 +97,7 @@ impl Transcript {
             };
             entry.process = process_cell(number);
         }
-        self.notes.extend(name_read_as_nemesis.map(|name| {
+        self.notes.extend(name_treated_as_nemesis.map(|name| {
             format!("process {name} is not a number like the others, so it was read as the nemesis")
         }));
         Ok(())
@@ -106,7 +106,7 @@ impl Transcript {
     /// Returns the named processes that behave like clients, as the bits of their cells. Such a
     /// process successfully calls a function that some numbered process also calls.
     fn named_clients(&self, recorded_by_cell: &BTreeMap<u64, RecordedProcess>) -> BTreeSet<u64> {
-        let (mut numbered_functions, mut named_functions) = (HashSet::default(), BTreeSet::new());
+        let (mut client_functions, mut named_process_calls) = (HashSet::default(), BTreeSet::new());
         if !recorded_by_cell
             .values()
             .any(|recorded_process| matches!(recorded_process, RecordedProcess::Name(_)))
@@ -116,15 +116,15 @@ impl Transcript {
         for entry in &self.entries {
             let process = entry.process.bits();
             match recorded_by_cell[&process] {
-                RecordedProcess::Number(_) => _ = numbered_functions.insert(entry.function),
+                RecordedProcess::Number(_) => _ = client_functions.insert(entry.function),
                 RecordedProcess::Name(_) if entry.kind == Some(Kind::Ok) => {
-                    _ = named_functions.insert((process, entry.function))
+                    _ = named_process_calls.insert((process, entry.function))
                 }
                 _ => {}
             }
         }
-        named_functions.retain(|(_, function)| numbered_functions.contains(function));
-        named_functions
+        named_process_calls.retain(|(_, function)| client_functions.contains(function));
+        named_process_calls
             .into_iter()
             .map(|(process, _)| process)
             .collect()

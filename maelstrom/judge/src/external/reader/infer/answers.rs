@@ -4,7 +4,7 @@
 //! command line.
 //!
 //! An unrecognized response makes the operation indeterminate, and is reported to the user. This is
-//! safe, because the checker allows an indeterminate operation to have taken effect or not. A
+//! safe, because the checker considers both cases: the operation took effect, or it did not. A
 //! violation that the checker still finds is therefore real, regardless of what the response means.
 
 use foldhash::HashMap;
@@ -42,7 +42,7 @@ enum Interpretation {
     /// The response is a known word or code.
     Known(AnswerKind),
     /// The response is unrecognized, and looks like a status message.
-    Message,
+    StatusMessage,
     /// The response is unrecognized, and contains no digits. It may be a status word or data.
     Word,
     /// The response is unrecognized, and looks like an identifier or a record.
@@ -124,7 +124,7 @@ impl ResponseClassifier {
             (Some(Interpretation::Known(_)), _)
                 if unknown_word_in(&value, transcript).is_some() =>
             {
-                Interpretation::Message
+                Interpretation::StatusMessage
             }
             (Some(interpretation), _) => interpretation,
             _ if value.is_nil() => {
@@ -132,17 +132,20 @@ impl ResponseClassifier {
                 return;
             }
             (_, Some(number)) if self.payload == Payload::StatusOnly => {
-                classify_http_status(number).map_or(Interpretation::Message, Interpretation::Known)
+                classify_http_status(number)
+                    .map_or(Interpretation::StatusMessage, Interpretation::Known)
             }
             (_, Some(number)) => return self.record_number(number),
             _ if self.payload == Payload::StatusOnly => {
                 let number = value.as_str().and_then(|text| text.parse().ok());
                 number
                     .and_then(classify_http_status)
-                    .map_or(Interpretation::Message, Interpretation::Known)
+                    .map_or(Interpretation::StatusMessage, Interpretation::Known)
             }
-            _ if self.unknown_false_flag(&value, transcript).is_some() => Interpretation::Message,
-            _ => interpret_unknown(&value, transcript),
+            _ if self.unknown_false_flag(&value, transcript).is_some() => {
+                Interpretation::StatusMessage
+            }
+            _ => interpret_unrecognized(&value, transcript),
         };
         match interpretation {
             Interpretation::Declared(answer_kind) | Interpretation::Known(answer_kind) => {
@@ -182,8 +185,8 @@ impl ResponseClassifier {
         let may_be_flag = matches!(self.payload, Payload::Token | Payload::CasValue);
         let Some(interpretation) = self.interpretations.get(&answer) else {
             return match (answer.as_int(), self.numeric_range) {
-                // `nil` means success if the function may return anything, or if no operation got
-                // an explicit confirmation. Otherwise `nil` may be a rejection.
+                // `nil` means success if the payload can be anything, or if no operation got an
+                // explicit confirmation. Otherwise `nil` may be a rejection.
                 _ if answer.is_nil_or_absent() => (self.payload == Payload::Any
                     || !self.may_have_explicit_success)
                     .then_some(AnswerKind::Success),
@@ -200,12 +203,13 @@ impl ResponseClassifier {
             Interpretation::Declared(answer_kind) | Interpretation::Known(answer_kind) => {
                 Some(answer_kind)
             }
-            // This function reports success with a known word, so an unrecognized response may be a
-            // rejection.
+            // Other responses report success with a known word, so an unrecognized response may be
+            // a rejection.
             _ if self.has_success_word => None,
             // 0 is the usual code for success. Assume that meaning if 0 is the only unrecognized
             // status.
-            Interpretation::Message => (answer.as_int() == Some(0) && self.unknown_count == 1)
+            Interpretation::StatusMessage => (answer.as_int() == Some(0)
+                && self.unknown_count == 1)
                 .then_some(AnswerKind::Success),
             Interpretation::Word => {
                 (self.unknown_count > MAX_STATUS_WORDS).then_some(AnswerKind::Data)
@@ -274,10 +278,10 @@ impl ResponseClassifier {
     pub fn unknown_response_hint(
         &self,
         transcript: &Transcript,
-        ignores_nil: bool,
+        nil_is_known: bool,
     ) -> Option<String> {
         let is_unknown = |answer: &Cell| {
-            self.meaning(*answer).is_none() && !(ignores_nil && answer.is_nil_or_absent())
+            self.meaning(*answer).is_none() && !(nil_is_known && answer.is_nil_or_absent())
         };
         // If 0 is one of several unknown codes, ask about the other codes first. Once those are
         // defined, 0 is inferred to mean success.
@@ -300,7 +304,7 @@ impl ResponseClassifier {
             _ => format!("as the answer to {}", self.scope),
         };
         // The meaning of `null` or a number can differ between functions, so the options for such a
-        // response apply only to this function.
+        // response apply only to the function that `self.scope` names.
         let applies_to_all_functions =
             value.as_name().is_some() || self.payload == Payload::StatusOnly;
         Some(unknown_response_message(
@@ -414,13 +418,13 @@ fn signals_in(
     Some(signals)
 }
 
-fn interpret_unknown(answer: &Value, transcript: &Transcript) -> Interpretation {
+fn interpret_unrecognized(answer: &Value, transcript: &Transcript) -> Interpretation {
     let mut fields = answer.as_map().into_iter().flatten();
     let is_status = |name: &str| transcript.meaning_of_field(name) == Field::Status;
     let has_status = fields.any(|(name, _)| name.as_name().is_some_and(is_status));
     match answer.as_name() {
-        _ if has_status => Interpretation::Message,
-        Some(text) if mentioned_outcome(text).is_some() => Interpretation::Message,
+        _ if has_status => Interpretation::StatusMessage,
+        Some(text) if mentioned_outcome(text).is_some() => Interpretation::StatusMessage,
         Some(text) if is_word(text) => Interpretation::Word,
         _ => Interpretation::Data,
     }

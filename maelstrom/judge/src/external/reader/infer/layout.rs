@@ -34,14 +34,14 @@ fn names_with_inferred_meaning(
 pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     // A shape is the list of field names that an entry has. For each shape, look up the meanings of
     // those names.
-    let shapes = shape_meanings(table, dialect);
-    let is_operation = |shape: &[Field]| {
+    let meanings_by_shape = shape_meanings(table, dialect);
+    let is_operation_shape = |shape: &[Field]| {
         let fields = [Field::Process, Field::Function, Field::Value, Field::Answer];
         fields.iter().any(|field| shape.contains(field))
     };
-    let holds_types = |name: &u32| {
+    let holds_entry_types = |name: &u32| {
         let values = distinct_values_by_name(table, |shape, candidate| {
-            candidate == *name && is_operation(&shapes[shape])
+            candidate == *name && is_operation_shape(&meanings_by_shape[shape])
         });
         values.into_iter().all(|value| {
             value.is_nil_or_absent()
@@ -50,25 +50,28 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
         })
     };
     let type_field_names = names_with_inferred_meaning(table, dialect, Field::Kind);
-    let Some(&name) = type_field_names.iter().find(|name| !holds_types(name)) else {
+    let Some(&name) = type_field_names
+        .iter()
+        .find(|name| !holds_entry_types(name))
+    else {
         return;
     };
     // The field `name` was assumed to hold the entry type, but it holds something else. Look at the
     // operations that have this field, and collect their other fields. Skip entries that are not
     // operations, such as nemesis entries.
     let other_fields = || {
-        let shapes = table.shapes.iter().zip(&shapes);
+        let shapes = table.shapes.iter().zip(&meanings_by_shape);
         shapes
-            .filter(|(names, shape)| names.contains(&name) && is_operation(shape))
+            .filter(|(names, shape)| names.contains(&name) && is_operation_shape(shape))
             .flat_map(|(names, shape)| names.iter().copied().zip(shape.iter().copied()))
             .filter(|(other_name, _)| *other_name != name)
     };
     let function = other_fields().find(|(_, field)| *field == Field::Function);
-    let function_name = function.map(|(other_name, _)| other_name);
-    let is_operation_field = match function_name {
+    let function_field_name = function.map(|(other_name, _)| other_name);
+    let holds_operation_name = match function_field_name {
         Some(other_name) => {
             names_with_inferred_meaning(table, dialect, Field::Function).contains(&other_name)
-                && holds_types(&other_name)
+                && holds_entry_types(&other_name)
         }
         None => other_fields().any(|(_, field)| {
             matches!(
@@ -77,9 +80,9 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
             )
         }),
     };
-    if is_operation_field {
+    if holds_operation_name {
         dialect.revise_field(table.cells.interned_text(name), Field::Function);
-        if let Some(other_name) = function_name {
+        if let Some(other_name) = function_field_name {
             dialect.revise_field(table.cells.interned_text(other_name), Field::Kind);
         }
     }

@@ -1,7 +1,7 @@
-//! The second stage of reading a history file: infers what the file's field names and status words
-//! (such as `"OK"`) mean. The user can declare these meanings in a [`Dialect`], and this stage adds
-//! the missing ones. It recognizes only exact matches of known spellings. Its input is a `Table`,
-//! which has one row for each entry of the file.
+//! The second stage of reading a history file. This stage infers the meaning of the file's field
+//! names and status words (such as `"OK"`). The user can declare these meanings in a [`Dialect`],
+//! and this stage adds the missing ones. It recognizes only exact matches of known spellings. Its
+//! input is a `Table`, which has one row for each entry of the file.
 //!
 //! This module and its submodules [`names`] and [`layout`] infer the meaning of each field and each
 //! entry type (`invoke`, `ok`, `fail` or `info`). The other submodules run later, after the rows
@@ -28,7 +28,7 @@ use crate::edn::{Cell, Value, look_up};
 use crate::history::Kind;
 
 /// The known spellings of each entry type, separated by spaces.
-const TYPES: [(Kind, &str); 4] = [
+const ENTRY_TYPE_SPELLINGS: [(Kind, &str); 4] = [
     (
         Kind::Invoke,
         "invoke invoked invocation call called request req begin start started submit submitted",
@@ -48,8 +48,7 @@ const TYPES: [(Kind, &str); 4] = [
     ),
 ];
 
-/// Returns a copy of `user_dialect` that also has a meaning for every field name and entry type
-/// that is recognized in `table`.
+/// Returns a copy of `user_dialect`, extended with the meanings that can be inferred from `table`.
 pub(super) fn infer_dialect(table: &Table, user_dialect: &Dialect) -> Dialect {
     let mut dialect = user_dialect.clone();
     for name in table.names() {
@@ -57,7 +56,7 @@ pub(super) fn infer_dialect(table: &Table, user_dialect: &Dialect) -> Dialect {
     }
     layout::infer_operation_field(table, &mut dialect);
     infer_nested_request_fields(table, &mut dialect);
-    infer_types(table, &mut dialect);
+    infer_entry_types(table, &mut dialect);
     layout::revise_end_fields(table, &mut dialect);
     dialect
 }
@@ -161,11 +160,11 @@ fn recognize_entry_type(table: &Table, cell: Cell) -> Option<Kind> {
         // Porcupine writes 0 or `false` for an invocation, and 1 or `true` for a completion.
         (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
         (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
-        _ => look_up(&TYPES, table.cells.as_name(cell)?),
+        _ => look_up(&ENTRY_TYPE_SPELLINGS, table.cells.as_name(cell)?),
     }
 }
 
-fn infer_types(table: &Table, dialect: &mut Dialect) {
+fn infer_entry_types(table: &Table, dialect: &mut Dialect) {
     let word_with_kind =
         |cell: Cell| Some((table.cells.value(cell), recognize_entry_type(table, cell)?));
     let words = distinct_values_by_meaning(table, dialect, |field, _| field == Field::Kind);

@@ -134,14 +134,14 @@ pub(in crate::external) fn classify_field_name(name: &str) -> (Field, Rank) {
     let table_match = tables.find_map(|(table, rank)| Some((look_up(table, name)?, rank)));
     table_match.unwrap_or_else(|| {
         let words = split_words(name);
-        let field = classify_identifier(&words).or_else(|| classify_time(words));
+        let field = classify_suffixed_name(&words).or_else(|| classify_time(words));
         (field.unwrap_or(Field::Other), Rank::Common)
     })
 }
 
 /// Classifies a name with the suffix `id`, `name` or `key`, as if the suffix were not there. For
 /// example, `lock_id` is classified like `lock`, and `queueName` like `queue`.
-fn classify_identifier(words: &[String]) -> Option<Field> {
+fn classify_suffixed_name(words: &[String]) -> Option<Field> {
     let name = words.concat();
     let mut suffixes = ["id", "name", "key"].into_iter();
     let stem = suffixes.find_map(|suffix| name.strip_suffix(suffix))?;
@@ -159,13 +159,13 @@ fn classify_time(mut words: Vec<String>) -> Option<Field> {
     let has_unit = look_up(&TIME_UNITS, words.last()?).is_some();
     words.truncate(words.len() - usize::from(has_unit));
     words.retain(|word| word != "unix" && TIME_WORDS.split(' ').all(|time_word| time_word != word));
-    let rest = words.concat();
+    let remaining_text = words.concat();
     // A time word may also be attached without a separator, as in `starttime`, so try removing each
     // time word as a suffix.
     let stems = TIME_WORDS
         .split(' ')
-        .filter_map(|time_word| rest.strip_suffix(time_word));
-    stems.chain([&*rest]).find_map(|stem| match stem {
+        .filter_map(|time_word| remaining_text.strip_suffix(time_word));
+    stems.chain([&*remaining_text]).find_map(|stem| match stem {
         "" | "wall" | "relative" => Some(Field::Time),
         _ => look_up(&COMMON_NAMES, stem)
             .filter(|field| matches!(field, Field::Start | Field::End | Field::Duration))

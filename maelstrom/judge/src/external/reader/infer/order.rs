@@ -66,7 +66,7 @@ impl Transcript {
             let note = "the entries were taken in the order of their indices; if their times give the order, use \
                         --field ignore=index";
             self.notes.extend(is_concatenated.then(|| note.to_owned()));
-        } else if self.is_time_order_malformed() {
+        } else if self.would_time_order_be_malformed() {
             self.keep_file_order("times");
         } else {
             self.dialect.infer_order(Order::Time, self.has_indices());
@@ -102,7 +102,7 @@ impl Transcript {
     }
 
     /// Returns whether the history is well-formed in file order, but not in time order.
-    fn is_time_order_malformed(&self) -> bool {
+    fn would_time_order_be_malformed(&self) -> bool {
         let mut latest_time_by_client = HashMap::default();
         let are_times_sorted_per_client = self.entries.iter().all(|entry| {
             latest_time_by_client.insert(entry.process, entry.timestamp) <= Some(entry.timestamp)
@@ -124,11 +124,11 @@ fn is_concatenated(entries: &[Entry]) -> bool {
         .iter()
         .filter(|entry| entry.client().is_some())
         .peekable();
-    while let Some(mut last) = client_entries.next() {
-        let mut clients = BTreeSet::from([last.process.bits()]);
-        while let Some(next) = client_entries.next_if(|next| last.timestamp <= next.timestamp) {
+    while let Some(mut previous) = client_entries.next() {
+        let mut clients = BTreeSet::from([previous.process.bits()]);
+        while let Some(next) = client_entries.next_if(|next| previous.timestamp <= next.timestamp) {
             clients.insert(next.process.bits());
-            last = next;
+            previous = next;
         }
         if !earlier_clients.is_disjoint(&clients) {
             return false;
@@ -139,5 +139,6 @@ fn is_concatenated(entries: &[Entry]) -> bool {
 }
 
 fn is_well_formed(entries: &[Entry]) -> bool {
-    pairs(entries, false).1
+    let (_, do_clients_alternate) = pairs(entries, false);
+    do_clients_alternate
 }

@@ -44,12 +44,12 @@ struct StatusField {
 
 impl Transcript {
     /// Finds the functions that return their result in `value`, and treats their answer field as a
-    /// status field. `counterparts[i]` is the position of the invocation that belongs to the
-    /// completion at position `i`.
-    pub(in crate::external) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
+    /// status field. `invocation_positions[i]` is the position of the invocation that belongs to
+    /// the completion at position `i`.
+    pub(in crate::external) fn infer_statuses_in_answers(&mut self, invocation_positions: &[u32]) {
         let mut summaries: BTreeMap<u32, ResultFieldSummary> = BTreeMap::new();
         let mut is_status_word_cache: HashMap<Cell, bool> = HashMap::default();
-        for (entry, invocation) in self.entries.iter().zip(counterparts) {
+        for (entry, invocation) in self.entries.iter().zip(invocation_positions) {
             if !entry.has_returned() {
                 continue;
             }
@@ -72,9 +72,9 @@ impl Transcript {
                 summary.has_result_in_answer =
                     !*is_status_word_cache.entry(answer).or_insert_with(|| {
                         let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
-                        let scope = self.cells.interned_text(summary.name.unwrap_or_default());
+                        let field_name = self.cells.interned_text(summary.name.unwrap_or_default());
                         word.is_some_and(|word| {
-                            self.answer_kind_in(scope, &word.into()).is_some()
+                            self.answer_kind_in(field_name, &word.into()).is_some()
                                 || mentioned_outcome(word).is_some()
                         })
                     });

@@ -151,9 +151,9 @@ impl Transcript {
             .len();
         let are_overlapping =
             |pair: &[&Entry]| pair.iter().all(|entry| entry.kind == Some(Kind::Invoke));
-        let is_grouped = entries.chunk_by(is_same_client).count() == client_count
+        let looks_sequential = entries.chunk_by(is_same_client).count() == client_count
             || !entries.windows(2).any(are_overlapping);
-        if client_count < 2 || client_count == entries.len() || !is_grouped {
+        if client_count < 2 || client_count == entries.len() || !looks_sequential {
             return None;
         }
         let mut by_client = entries.clone();

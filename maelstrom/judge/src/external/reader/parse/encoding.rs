@@ -135,7 +135,7 @@ impl<R: Read> Read for Utf16Decoder<R> {
             return Ok(count);
         }
         let mut chunk = self.source.by_ref().take(UTF16_CHUNK_BYTES);
-        let is_last = (chunk.read_to_end(&mut self.undecoded)? as u64) < UTF16_CHUNK_BYTES;
+        let is_last_chunk = (chunk.read_to_end(&mut self.undecoded)? as u64) < UTF16_CHUNK_BYTES;
         let mut units: Vec<u16> = self
             .undecoded
             .chunks_exact(2)
@@ -143,11 +143,11 @@ impl<R: Read> Read for Utf16Decoder<R> {
             .collect();
         // If the chunk ends with the first half of a surrogate pair, save that half for the next
         // chunk.
-        units.pop_if(|unit| !is_last && (0xd800..0xdc00).contains(unit));
+        units.pop_if(|unit| !is_last_chunk && (0xd800..0xdc00).contains(unit));
         self.undecoded.drain(..2 * units.len());
         let text = String::from_utf16(&units)
             .ok()
-            .filter(|_| !is_last || self.undecoded.is_empty())
+            .filter(|_| !is_last_chunk || self.undecoded.is_empty())
             .ok_or_else(|| io::Error::other("the file is in UTF-16, but is damaged or cut off"))?;
         self.decoded = Cursor::new(text.into_bytes());
         self.decoded.read(buffer)

@@ -41,16 +41,16 @@ pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Res
         return Ok(None);
     };
     let mut first_half = file.take(middle);
-    let first = ChunkBuffer::read_first(&mut first_half)?;
+    let first_chunk = ChunkBuffer::read_first(&mut first_half)?;
     // `detect` also returns the length of any leading text, such as a title. That length must be 0.
-    let Ok((notation, 0)) = first.text(0).and_then(format::detect) else {
+    let Ok((notation, 0)) = first_chunk.text(0).and_then(format::detect) else {
         return Ok(None);
     };
     let (first, second) = thread::scope(|scope| {
         let second = thread::Builder::new()
             .stack_size(STACK_BYTES)
             .spawn_scoped(scope, || parse_second_half(path, middle, notation));
-        let first = first.parse_entries(&mut first_half, notation, 0);
+        let first = first_chunk.parse_entries(&mut first_half, notation, 0);
         (first, second.map(|second| second.join()))
     });
     // Both halves must parse without errors. In addition, the first half must not end inside an

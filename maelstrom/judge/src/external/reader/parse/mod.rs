@@ -109,17 +109,17 @@ impl Table {
         index
     }
 
-    /// Appends the rows of another table, and adds `line_offset` to their line numbers.
-    fn append(&mut self, rest: Table, line_offset: u32) {
-        let remapping = self.cells.append(&rest.cells);
-        let shapes: Vec<u32> = (rest.shapes.iter())
+    /// Appends the rows of `other`, and adds `line_offset` to their line numbers.
+    fn append(&mut self, other: Table, line_offset: u32) {
+        let remapping = self.cells.append(&other.cells);
+        let shapes: Vec<u32> = (other.shapes.iter())
             .map(|names| {
                 self.intern_shape(&Vec::from_iter(
                     names.iter().map(|name| remapping.remap_text_id(*name)),
                 ))
             })
             .collect();
-        for mut block in rest.blocks {
+        for mut block in other.blocks {
             for (line, shape) in &mut block.rows {
                 (*line, *shape) = (*line + line_offset, shapes[*shape as usize]);
             }

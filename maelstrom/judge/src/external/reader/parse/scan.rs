@@ -24,7 +24,7 @@ pub(super) struct FieldNameCache {
     by_position: Vec<(Vec<u8>, FieldName)>,
     /// A separate cache for the names inside the `edn` field. In the JSON histories that Eddy
     /// writes, that field holds a copy of the whole entry in EDN.
-    edn_names: Option<Box<FieldNameCache>>,
+    edn_field_cache: Option<Box<FieldNameCache>>,
 }
 
 /// The maximum length of `FieldNameCache::by_position`.
@@ -126,7 +126,7 @@ impl<'t> Scanner<'t> {
         fields.line = start.line;
         fields.names.clear();
         fields.values.clear();
-        let (mut is_operation, mut edn) = (false, Cell::ABSENT);
+        let (mut has_process_or_function, mut edn) = (false, Cell::ABSENT);
         if byte != b'{' {
             let value = self.reader.read_value(cells)?;
             let value = cells.value(value);
@@ -156,7 +156,7 @@ impl<'t> Scanner<'t> {
             // Check whether this field holds a list of entries, which would make the map a wrapper
             // document. The check is unnecessary once the map has had a process or function field.
             // It is also skipped for Jepsen's own field names, such as `value`.
-            if !is_operation && rank < Rank::Jepsen && self.try_enter_list(field)? {
+            if !has_process_or_function && rank < Rank::Jepsen && self.try_enter_list(field)? {
                 self.is_in_document = true;
                 return self.read_entry(cells, names, fields);
             }
@@ -172,7 +172,7 @@ impl<'t> Scanner<'t> {
                     },
                     Notation::Json => error,
                 })?;
-            is_operation |= matches!(field, Field::Process | Field::Function);
+            has_process_or_function |= matches!(field, Field::Process | Field::Function);
             if field == Field::Edn {
                 edn = value;
             } else {
@@ -187,7 +187,8 @@ impl<'t> Scanner<'t> {
                 ..start
             };
             let mut scanner = Scanner::new(&edn, Notation::Edn, (text_position, false));
-            let entry = scanner.read_entry(cells, names.edn_names.get_or_insert_default(), fields);
+            let entry =
+                scanner.read_entry(cells, names.edn_field_cache.get_or_insert_default(), fields);
             entry.map_err(|error| ParseError {
                 offset: start.byte_offset,
                 message: format!("the field \"edn\": {}", error.message),
@@ -204,7 +205,9 @@ impl<'t> Scanner<'t> {
             while self.reader.skip_to_token()? == Some(b'#') {
                 self.reader.read_token();
             }
-            if self.reader.peek() == Some(b'{') && self.is_entry(field == Field::Other)? {
+            if self.reader.peek() == Some(b'{')
+                && self.is_next_map_an_entry(field == Field::Other)?
+            {
                 return Ok(true);
             }
         }
@@ -218,7 +221,7 @@ impl<'t> Scanner<'t> {
     /// A map with a process, time or index field is always an entry. A map with only a function,
     /// type or value field is an entry if `is_in_unknown_field` is set, which means that the name
     /// of the enclosing field is not recognized.
-    fn is_entry(&mut self, is_in_unknown_field: bool) -> Result<bool, ParseError> {
+    fn is_next_map_an_entry(&mut self, is_in_unknown_field: bool) -> Result<bool, ParseError> {
         let (saved_position, mut cells) = (self.reader.position, Cells::default());
         let map = self.reader.read_value(&mut cells)?;
         self.reader.position = saved_position;
@@ -283,7 +286,7 @@ impl<'t> Scanner<'t> {
             && self.reader.position.line == line
         {
             match names.by_position.get_mut(field_index) {
-                Some(last) => *last = (text.into(), field_name),
+                Some(cached) => *cached = (text.into(), field_name),
                 None => names.by_position.push((text.into(), field_name)),
             }
         }

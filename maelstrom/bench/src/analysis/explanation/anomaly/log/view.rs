@@ -27,11 +27,11 @@ impl<'a> LogView<'a> {
             for micro_op in operation.value.as_seq().unwrap_or_default() {
                 match micro_op.as_seq() {
                     Some([_, op_key, record]) if op_key == key => {
-                        sent_messages.extend(parse_entry(record))
+                        sent_messages.extend(parse_record(record))
                     }
                     Some([_, logs]) => {
                         let log = logs.as_map().and_then(|logs| logs.get(key)?.as_seq());
-                        polled_messages.extend(log.into_iter().flatten().filter_map(parse_entry));
+                        polled_messages.extend(log.into_iter().flatten().filter_map(parse_record));
                     }
                     _ => {}
                 }
@@ -99,7 +99,7 @@ pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
 }
 
 /// Parses an `[offset message]` pair.
-fn parse_entry(record: &Value) -> Option<(i64, &Value)> {
+fn parse_record(record: &Value) -> Option<(i64, &Value)> {
     match record.as_seq()? {
         [offset, message] => Some((offset.as_int()?, message)),
         _ => None,

@@ -127,9 +127,9 @@ impl Attack {
     /// Handles the acknowledgement of a write.
     pub(super) fn on_acknowledgement(&mut self, request: Request, cx: &FaultContext<'_>) {
         let key = request.key;
-        let is_first = self.probes.last_acknowledged_key.replace(key).is_none();
+        let is_first_acknowledgement = self.probes.last_acknowledged_key.replace(key).is_none();
         if self.round.number == 0 {
-            if is_first {
+            if is_first_acknowledgement {
                 self.end_setup_round(request.node);
             }
             return;
@@ -188,8 +188,8 @@ impl Attack {
         node: usize,
         access: Access,
     ) -> bool {
-        let is_kept = self.try_move(kind);
-        if is_kept {
+        let is_move_kept = self.try_move(kind);
+        if is_move_kept {
             let (Access::Read(key) | Access::Write(key)) = access;
             let request = Request {
                 node,
@@ -200,6 +200,6 @@ impl Attack {
             };
             self.schedule(delay, Task::Send(request));
         }
-        is_kept
+        is_move_kept
     }
 }

@@ -64,8 +64,8 @@ impl Attack {
             .or_else(busiest_sender)
             .expect("a majority of the nodes is still connected");
         let max_minority_size = (cx.nodes.len() - 1) / 2;
-        let extra_nodes = connected_nodes.into_iter().filter(|node| *node != victim);
-        let extra_nodes: Vec<usize> = extra_nodes
+        let other_isolated_nodes = connected_nodes.into_iter().filter(|node| *node != victim);
+        let other_isolated_nodes: Vec<usize> = other_isolated_nodes
             .take((minority_fraction * max_minority_size as f64) as usize)
             .collect();
 
@@ -73,8 +73,11 @@ impl Attack {
         if last_broadcaster.is_some() {
             text += ", which was in charge";
         }
-        if !extra_nodes.is_empty() {
-            text += &format!(", together with {}", format_node_names(&extra_nodes, cx));
+        if !other_isolated_nodes.is_empty() {
+            text += &format!(
+                ", together with {}",
+                format_node_names(&other_isolated_nodes, cx)
+            );
         }
         if !previously_isolated.is_empty() {
             text += &format!(
@@ -83,15 +86,16 @@ impl Attack {
             );
         }
         self.record_description("isolate", text + ".");
-        self.isolated_nodes = [victim].into_iter().chain(extra_nodes).collect();
+        self.isolated_nodes = [victim].into_iter().chain(other_isolated_nodes).collect();
     }
 
     /// Replaces the current partition with the round's partition.
     pub(super) fn apply_cut(&mut self, cx: &mut FaultContext<'_>) {
         self.blocked = match self.round.cut {
             Cut::Victim { .. } => {
-                let order = [self.isolated_nodes.clone(), self.connected_nodes(cx)].concat();
-                split_nodes(&order, self.isolated_nodes.len())
+                let isolated_first =
+                    [self.isolated_nodes.clone(), self.connected_nodes(cx)].concat();
+                split_nodes(&isolated_first, self.isolated_nodes.len())
             }
             Cut::RandomLinks => self.choose_random_links(cx),
             Cut::Heal => Blocked::new(),
@@ -172,10 +176,10 @@ impl Attack {
     /// Delivers some of the dropped messages that were sent to `node`, which has just started an election. A buggy
     /// candidate may count an old vote in the current election.
     pub(super) fn deliver_messages_to(&mut self, node: usize, cx: &FaultContext<'_>) {
-        let involves_node =
+        let is_sent_to_node =
             |dropped: &DroppedMessage| dropped.message.dest == EndpointId::of_node(node);
         let description = format!(" to the candidate {}", cx.nodes[node]);
-        self.deliver_random_subset(RECENT_MESSAGE_COUNT, involves_node, &description, cx);
+        self.deliver_random_subset(RECENT_MESSAGE_COUNT, is_sent_to_node, &description, cx);
     }
 
     /// Finds the newest `count` dropped messages that satisfy `is_eligible`, and delivers a random subset of them.
@@ -200,10 +204,10 @@ impl Attack {
         };
         let mut ages = Vec::new();
         faults.dropped().deliver_late(|dropped| {
-            let is_late = dropped.at >= cutoff_time
+            let should_deliver = dropped.at >= cutoff_time
                 && is_eligible(dropped)
                 && self.rng.random_bool(LATE_DELIVERY_PROBABILITY);
-            is_late.then(|| {
+            should_deliver.then(|| {
                 ages.push(now.saturating_sub(dropped.at));
                 now + self.random_failover_multiple(0.0, MAX_LATE_DELAY_FACTOR)
             })

@@ -63,9 +63,9 @@ impl Attack {
         }
     }
 
-    /// Starts a stall that lasts at most `length` times the failover time. The stall is implemented as a partition that
-    /// cuts all links. The network keeps the messages that it drops, so `end_stall` can still deliver them.
-    pub(super) fn start_stall(&mut self, length: f64, cx: &mut FaultContext<'_>) {
+    /// Starts a stall that lasts at most `length_factor` times the failover time. The stall is implemented as a
+    /// partition that cuts all links. The network keeps the dropped messages, so `end_stall` can still deliver them.
+    pub(super) fn start_stall(&mut self, length_factor: f64, cx: &mut FaultContext<'_>) {
         let nodes = 0..cx.nodes.len();
         if nodes.len() < 2 {
             return;
@@ -80,7 +80,7 @@ impl Attack {
         self.set_partition(&blocked, cx);
         self.stall = StallState::Active(self.now);
         self.schedule(
-            self.failover_multiple(length),
+            self.failover_multiple(length_factor),
             Task::EndStall(self.round.number),
         );
     }
@@ -99,8 +99,8 @@ impl Attack {
             senders.is_some_and(|senders| senders.contains(&src.index()))
         };
         faults.dropped().deliver_late(|dropped| {
-            let is_held = !is_cut(dropped.message.src, dropped.message.dest);
-            (dropped.at >= stall_start && is_held).then_some(now)
+            let is_link_open = !is_cut(dropped.message.src, dropped.message.dest);
+            (dropped.at >= stall_start && is_link_open).then_some(now)
         });
         drop(faults);
         self.record_description(

@@ -27,8 +27,8 @@ impl AgreementQuery {
 
     /// Returns a `(node index, value)` pair for each node that has replied. The value is that of `keys[position]`.
     fn values_at(&self, position: usize) -> impl Iterator<Item = (usize, &Json)> {
-        let answers = self.values.iter();
-        answers.map(move |(node, values)| (*node, &values[position]))
+        let replies = self.values.iter();
+        replies.map(move |(node, values)| (*node, &values[position]))
     }
 
     /// Returns the positions in `keys` of the disputed keys. A key is disputed if some node lacks it, or if two nodes
@@ -62,28 +62,28 @@ impl Query for AgreementQuery {
 
     /// Returns the number of disputed keys, or `None` if `node` has not replied yet.
     fn deficit(&self, node: usize) -> Option<u64> {
-        let has_answered = self.values.contains_key(&node);
-        has_answered.then(|| self.disputed_positions().count() as u64)
+        let has_replied = self.values.contains_key(&node);
+        has_replied.then(|| self.disputed_positions().count() as u64)
     }
 
-    fn discrepancy(&self, _: usize, names: &[String]) -> Option<Discrepancy> {
+    fn discrepancy(&self, _: usize, node_names: &[String]) -> Option<Discrepancy> {
         let position = self.disputed_positions().next()?;
         let (key, writes) = &self.keys[position];
         let last_write = writes.iter().rfind(|write| write.is_acknowledged)?;
         let describe = |(node, value): (usize, &Json)| {
             let origin = writes.iter().find(|write| *value == write.value);
-            let origin = origin.map(|write| format!(" (written on {})", names[write.node]));
+            let origin = origin.map(|write| format!(" (written on {})", node_names[write.node]));
             let value = short_excerpt(&value.to_string());
             format!(
                 "{} had value {value}{}",
-                names[node],
+                node_names[node],
                 origin.unwrap_or_default()
             )
         };
         let text = match self.values_at(position).find(|(_, value)| value.is_null()) {
             Some((node, _)) => format!(
                 "{} had no value for key {key}, although {} had acknowledged the write of value {}",
-                names[node], names[last_write.node], last_write.value
+                node_names[node], node_names[last_write.node], last_write.value
             ),
             None => {
                 let first = self.values_at(position).next()?;

@@ -10,42 +10,43 @@ use crate::edn::Value;
 use crate::history::Operation;
 
 /// An entry of the key's log, as an `(offset, message)` pair.
-type Message = (i64, i64);
+type LogEntry = (i64, i64);
 
 pub(in super::super) struct LogQuery {
     key: String,
-    acked_messages: BTreeSet<Message>,
-    /// The progress of each node, by node index.
-    readers: BTreeMap<usize, PollProgress>,
+    acked_messages: BTreeSet<LogEntry>,
+    progress_by_node: BTreeMap<usize, PollProgress>,
 }
 
 /// The progress of the polls on one node.
 struct PollProgress {
     /// The acknowledged messages that the node has not returned yet.
-    missing: BTreeSet<Message>,
+    missing: BTreeSet<LogEntry>,
     /// The offset at which the next poll starts. It is either 0 or one more than the offset of a message that the node
     /// has returned. The workload's own clients choose their offsets in the same way.
-    position: i64,
+    next_offset: i64,
 }
 
 impl LogQuery {
-    pub fn new(key: i64, acked_messages: BTreeSet<Message>) -> LogQuery {
+    pub fn new(key: i64, acked_messages: BTreeSet<LogEntry>) -> LogQuery {
         LogQuery {
             key: key.to_string(),
             acked_messages,
-            readers: BTreeMap::new(),
+            progress_by_node: BTreeMap::new(),
         }
     }
 
-    fn reader(&mut self, node: usize) -> &mut PollProgress {
-        self.readers.entry(node).or_insert_with(|| PollProgress {
-            missing: self.acked_messages.clone(),
-            position: 0,
-        })
+    fn progress_mut(&mut self, node: usize) -> &mut PollProgress {
+        self.progress_by_node
+            .entry(node)
+            .or_insert_with(|| PollProgress {
+                missing: self.acked_messages.clone(),
+                next_offset: 0,
+            })
     }
 
     /// Returns this key's entries in a reply to a poll, or `None` if the reply is an error or is malformed.
-    fn messages_in(&self, reply: &Json) -> Option<Vec<Message>> {
+    fn entries_in(&self, reply: &Json) -> Option<Vec<LogEntry>> {
         let pairs = parse_array(&reply.get("msgs")?[&self.key])?.iter();
         pairs
             .map(|pair| parse_integer(&pair[0]).zip(parse_integer(&pair[1])))
@@ -55,23 +56,26 @@ impl LogQuery {
 
 impl Query for LogQuery {
     fn request(&self, node: usize) -> Json {
-        let position = self.readers.get(&node).map_or(0, |reader| reader.position);
-        json!({ "type": "poll", "offsets": { &self.key: position } })
+        let next_offset = self
+            .progress_by_node
+            .get(&node)
+            .map_or(0, |progress| progress.next_offset);
+        json!({ "type": "poll", "offsets": { &self.key: next_offset } })
     }
 
     fn observe(&mut self, node: usize, reply: &Json) -> bool {
-        let Some(messages) = self.messages_in(reply) else {
+        let Some(entries) = self.entries_in(reply) else {
             return false;
         };
-        let reader = self.reader(node);
-        for message in &messages {
-            reader.missing.remove(message);
-            reader.position = reader.position.max(message.0.saturating_add(1));
+        let progress = self.progress_mut(node);
+        for entry in &entries {
+            progress.missing.remove(entry);
+            progress.next_offset = progress.next_offset.max(entry.0.saturating_add(1));
         }
-        let first_missing = reader.missing.first();
+        let first_missing = progress.missing.first();
         // If the node skipped a message, poll again from the start of the log.
-        if first_missing.is_some_and(|(offset, _)| *offset < reader.position) {
-            reader.position = 0;
+        if first_missing.is_some_and(|(offset, _)| *offset < progress.next_offset) {
+            progress.next_offset = 0;
         }
         true
     }
@@ -81,7 +85,7 @@ impl Query for LogQuery {
             return;
         }
         let key = Value::from(self.key.as_str());
-        let reader = self.reader(node);
+        let progress = self.progress_mut(node);
         // The value of a poll has the form `[[:poll {key [[offset message] ...]}]]`.
         let pairs = || {
             poll.value
@@ -95,24 +99,24 @@ impl Query for LogQuery {
         };
         for pair in pairs().unwrap_or_default() {
             if let Some([offset, message]) = pair.as_seq()
-                && let Some(message) = offset.as_int().zip(message.as_int())
+                && let Some(entry) = offset.as_int().zip(message.as_int())
             {
-                reader.missing.remove(&message);
+                progress.missing.remove(&entry);
             }
         }
     }
 
     fn deficit(&self, node: usize) -> Option<u64> {
-        let reader = self.readers.get(&node)?;
-        Some(reader.missing.len() as u64)
+        let progress = self.progress_by_node.get(&node)?;
+        Some(progress.missing.len() as u64)
     }
 
     fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy> {
-        let missing = &self.readers.get(&node)?.missing;
+        let missing = &self.progress_by_node.get(&node)?.missing;
         let first @ (offset, message) = missing.first()?;
-        let mut readers = self.readers.iter();
+        let mut all_progress = self.progress_by_node.iter();
         // Look for another node that did return the message.
-        let holder = readers.find(|(_, reader)| !reader.missing.contains(first));
+        let holder = all_progress.find(|(_, progress)| !progress.missing.contains(first));
         let (kind, holder_clause) = holder_clause(holder.map(|(holder, _)| &names[*holder]));
         Some(Discrepancy {
             kind,

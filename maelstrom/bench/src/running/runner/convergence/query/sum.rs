@@ -61,13 +61,13 @@ impl Query for SumQuery {
     fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy> {
         let value = self.values[&node];
         let (min_sum, _) = *self.acceptable_ranges.first()?;
-        let other = self.values.iter().find(|(_, other)| **other != value);
-        let (kind, text) = match other {
-            Some((other, other_value)) => (
+        let disagreeing_node = self.values.iter().find(|(_, other)| **other != value);
+        let (kind, text) = match disagreeing_node {
+            Some((other_node, other_value)) => (
                 WarningKind::Stuck,
                 format!(
                     "{} read {value} and {} read {other_value}",
-                    names[node], names[*other]
+                    names[node], names[*other_node]
                 ),
             ),
             None if self.is_grow_only && value < min_sum => (

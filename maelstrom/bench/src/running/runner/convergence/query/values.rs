@@ -149,8 +149,9 @@ impl Query for ValuesQuery {
         // A *holder* of a write is a node whose reply contained it. Prefer to report a write that has no holder,
         // because such a write is lost.
         let holder = |position: &usize| {
-            let mut answers = self.missing.iter();
-            let entry = answers.find(|(_, missing)| missing.binary_search(position).is_err());
+            let mut missing_by_node = self.missing.iter();
+            let entry =
+                missing_by_node.find(|(_, missing)| missing.binary_search(position).is_err());
             entry.map(|(holder, _)| &names[*holder])
         };
         let lost_position = missing.iter().find(|position| holder(position).is_none());

@@ -89,8 +89,8 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
         let arrival = jobs.get(next_job).map(|job| job.arrival);
         // Skip speed changes while no job is waiting. They matter only to a job that may be waiting for a slow worker
         // to recover.
-        let change = pool.next_speed_change().filter(|_| !waiting.is_empty());
-        let Some(now) = earliest(end_times.chain([arrival, change])) else {
+        let speed_change = pool.next_speed_change().filter(|_| !waiting.is_empty());
+        let Some(now) = earliest(end_times.chain([arrival, speed_change])) else {
             return slowdowns;
         };
         pool.advance_to(now);
@@ -113,8 +113,8 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
             };
             waiting.list_mut(is_long).pop();
             running.push(RunningJob { slot, end, is_long });
-            let service = job.work * pool.slots[slot].slowness;
-            slowdowns.push((end - job.arrival) / service);
+            let service_time = job.work * pool.slots[slot].slowness;
+            slowdowns.push((end - job.arrival) / service_time);
         }
     }
 }

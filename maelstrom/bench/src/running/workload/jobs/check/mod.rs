@@ -157,9 +157,10 @@ fn slowdown(
     let arrival = job.invocation.time;
     let (service_time, completion_time) = match job.worker() {
         Some(worker) => {
-            let full_speed = capacities.get(worker)?.service_time(job.units);
-            let slowness_factor = faults.slowness_at_start(worker, full_speed, arrival, job.end());
-            (full_speed.mul_f64(slowness_factor), job.end())
+            let time_at_full_speed = capacities.get(worker)?.service_time(job.units);
+            let slowness_factor =
+                faults.slowness_at_start(worker, time_at_full_speed, arrival, job.end());
+            (time_at_full_speed.mul_f64(slowness_factor), job.end())
         }
         None => (capacities.values().next()?.service_time(job.units), run_end),
     };
@@ -205,9 +206,9 @@ fn charts(executions: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
         }
     }
     let series = busy_slots.into_iter().map(|((worker, slots), buckets)| {
-        let points = buckets.into_iter().map(|(bucket, slots)| {
+        let points = buckets.into_iter().map(|(bucket, slots_in_use)| {
             let time = CHART_BUCKET.saturating_mul(u32::try_from(bucket).unwrap_or(u32::MAX));
-            (time, slots)
+            (time, slots_in_use)
         });
         Series {
             name: format!("{worker} ({slots} slots)"),

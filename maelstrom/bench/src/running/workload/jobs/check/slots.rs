@@ -82,7 +82,7 @@ impl<'a> Execution<'a> {
 
     /// Returns the interval during which the job was certainly running, from its latest possible start to its earliest
     /// possible end. Returns `None` if that interval is empty.
-    fn certain_interval(&self) -> Option<(Duration, Duration)> {
+    fn guaranteed_running_interval(&self) -> Option<(Duration, Duration)> {
         let latest_start = self.end.saturating_sub(self.service_time) + TOLERANCE;
         let earliest_end = (self.arrival + self.service_time).saturating_sub(TOLERANCE);
         (latest_start < earliest_end).then_some((latest_start, earliest_end))
@@ -97,7 +97,7 @@ fn find_excess_concurrency(
 ) -> Option<Example> {
     let mut events: Vec<(Duration, bool, usize)> = Vec::new();
     for (i, execution) in executions.iter().enumerate() {
-        if let Some((latest_start, earliest_end)) = execution.certain_interval() {
+        if let Some((latest_start, earliest_end)) = execution.guaranteed_running_interval() {
             events.push((latest_start, true, i));
             events.push((earliest_end, false, i));
         }

@@ -117,7 +117,7 @@ fn worker_with_one_slot_runs_one_job_at_a_time() {
 }
 
 #[test]
-fn work_above_window_capacity_is_an_anomaly() {
+fn more_work_than_fits_in_a_time_window_is_an_anomaly() {
     // One slot needs 1,000 ms to run ten jobs of 100 ms each. The checker cannot prove that any particular two jobs
     // overlapped. Instead, it finds that the total work does not fit in a window of 500 ms.
     let jobs = |end| -> String {
@@ -255,7 +255,7 @@ fn refused_job_may_run_on_retry() {
 }
 
 #[test]
-fn zero_size_job_has_no_slowdown() {
+fn job_with_zero_units_is_omitted_from_slowdowns() {
     let jobs = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j2", 0, "n1", 20, 21);
     let analysis = analyze(&(jobs + &final_report("n1", "[\"j1\" 1] [\"j2\" 1]")));
     // The slowdown of j1 is 12 / 10 = 1.2. The slowdown of j2 would be infinite, so it must be omitted.

@@ -30,7 +30,7 @@ pub(super) fn failover_times(
     claims.sort_by_key(|claim| claim.completion.index);
     let mut faults = fault_intervals(history);
     faults.sort_by_key(|fault| fault.index);
-    let mut failovers: BTreeMap<usize, Duration> = BTreeMap::new();
+    let mut times_by_claim_index: BTreeMap<usize, Duration> = BTreeMap::new();
     for fault in &faults {
         let affected_nodes = nodes_affected_by(fault, settings.nodes.len());
         let (earlier_claims, later_claims) =
@@ -41,23 +41,25 @@ pub(super) fn failover_times(
         else {
             continue;
         };
-        let is_same_tenure =
+        let repeats_last_claim =
             |claim: &&Reply<'_>| (claim.leader, claim.term) == (last_claim.leader, last_claim.term);
-        let Some(successor_index) = later_claims.iter().position(|claim| !is_same_tenure(claim))
+        let Some(new_claim_position) = later_claims
+            .iter()
+            .position(|claim| !repeats_last_claim(claim))
         else {
             continue;
         };
         let fault_end_index = fault.repair.unwrap_or(usize::MAX);
-        let has_survived = later_claims[..successor_index]
+        let has_survived = later_claims[..new_claim_position]
             .iter()
             .any(|claim| claim.invocation.index > fault_end_index);
         if !has_survived {
-            let completion = later_claims[successor_index].completion;
+            let completion = later_claims[new_claim_position].completion;
             let time = completion.time.saturating_sub(fault.from);
-            failovers.entry(completion.index).or_insert(time);
+            times_by_claim_index.entry(completion.index).or_insert(time);
         }
     }
-    let mut times: Vec<Duration> = failovers.into_values().collect();
+    let mut times: Vec<Duration> = times_by_claim_index.into_values().collect();
     times.sort();
     times
 }

@@ -21,8 +21,8 @@ pub(super) fn report_two_leaders_in_one_term(findings: &mut Findings, replies: &
     let examples = leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
     let examples = examples.map(|(term, leaders)| {
         let descriptions = leaders.iter().map(|(leader, reply)| {
-            let place = cite_without_process(reply.completion);
-            format!("{leader} according to {} ({place})", reply.node)
+            let location = cite_without_process(reply.completion);
+            format!("{leader} according to {} ({location})", reply.node)
         });
         let descriptions: Vec<String> = descriptions.collect();
         let operations = leaders.values().map(|reply| reply.completion.index);

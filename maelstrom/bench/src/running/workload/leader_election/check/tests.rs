@@ -32,14 +32,14 @@ fn queries(lines: &[&str]) -> String {
 }
 
 /// Returns the invocation and the completion of one query. Process 0 queries n0, process 1 queries n1, and so on.
-fn query_entries(line: &str, extra: &str) -> String {
+fn query_entries(line: &str, extra_fields: &str) -> String {
     let [node, leader, term] = line.split(' ').collect::<Vec<_>>()[..] else {
-        panic!("an exchange is NODE LEADER TERM, not {line}");
+        panic!("a query is NODE LEADER TERM, not {line}");
     };
     let process = &node[1..];
     format!(
-        "{process} invoke leader \"{node}\" {extra}\n\
-         {process} ok leader {{:node \"{node}\" :leader \"{leader}\" :term {term}}} {extra}\n"
+        "{process} invoke leader \"{node}\" {extra_fields}\n\
+         {process} ok leader {{:node \"{node}\" :leader \"{leader}\" :term {term}}} {extra_fields}\n"
     )
 }
 
@@ -86,7 +86,7 @@ fn possible_but_unproven_overlap_is_not_split_brain() {
 }
 
 #[test]
-fn allowed_split_brain_is_only_a_metric() {
+fn split_brain_is_measured_but_valid_if_allowed() {
     let overlapping = queries(&["n0 n0 1", "n1 n1 2", "n0 n0 1", "n1 n1 2"]);
     let analysis = check_with(&overlapping, true);
     assert_eq!(analysis.verdict(), Verdict::Valid);

@@ -102,9 +102,9 @@ impl OrderAnomalies {
             let reported_status = reply_status(reply);
             // If one of the final reads at the end of the run misses data, the data counts as lost. If an earlier read
             // misses data, that read is only stale.
-            let anomaly_for = |final_anomaly| {
+            let anomaly_for = |anomaly_if_final_read| {
                 if read.invocation.is_final() {
-                    final_anomaly
+                    anomaly_if_final_read
                 } else {
                     "stale-status"
                 }

@@ -118,12 +118,12 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
         // Each event is `(time, call index, phase)`. Phase 0 is the invocation, 1 is the moment at which the call takes
         // effect, and 2 is the return.
         let mut events: Vec<(u32, usize, u32)> = Vec::new();
-        for (call, (_, (start, effect_delay, return_delay))) in samples.iter().enumerate() {
+        for (call_index, (_, (start, effect_delay, return_delay))) in samples.iter().enumerate() {
             let effect = start + effect_delay;
             events.extend([
-                (*start, call, 0),
-                (effect, call, 1),
-                (effect + return_delay, call, 2),
+                (*start, call_index, 0),
+                (effect, call_index, 1),
+                (effect + return_delay, call_index, 2),
             ]);
         }
         // Sort by time. If two events of a call have the same time, their phases keep them in sequence.
@@ -136,17 +136,17 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
             returned: 0,
         };
         let mut calls: Vec<Call> = samples.iter().map(blank_call).collect();
-        for (position, (_, call, event)) in events.into_iter().enumerate() {
-            let call = &mut calls[call];
-            match event {
+        for (position, (_, call_index, phase)) in events.into_iter().enumerate() {
+            let call = &mut calls[call_index];
+            match phase {
                 0 => call.invoked = position,
                 1 => call.result = shop.execute(call.request),
                 _ => call.returned = position,
             }
         }
         for (index, result) in corruptions {
-            let call = index.index(calls.len());
-            let call = &mut calls[call];
+            let call_index = index.index(calls.len());
+            let call = &mut calls[call_index];
             call.result = match call.request.f {
                 "restock" => 0,
                 "order" => result % 2,

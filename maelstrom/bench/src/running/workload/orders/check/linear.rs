@@ -98,7 +98,7 @@ type StockCalls<'a> = (Vec<Call<StockOp>>, Vec<&'a Operation>);
 fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
     let mut products: BTreeMap<&str, StockCalls<'a>> = BTreeMap::new();
     let mut excluded_products = Vec::new();
-    let all_single_line = ledger.orders.values().all(|order| order.lines.len() <= 1);
+    let all_orders_have_one_line = ledger.orders.values().all(|order| order.lines.len() <= 1);
     let mut add_call = |product, op, invoked, reply: &'a Operation| {
         let (calls, replies) = products.entry(product).or_default();
         let returned = Some(reply.index);
@@ -134,7 +134,7 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
             };
             let op = match evidence.decision {
                 Decision::Accepted => StockOp::Sell(line.quantity),
-                Decision::Rejected if all_single_line => StockOp::Reject(line.quantity),
+                Decision::Rejected if all_orders_have_one_line => StockOp::Reject(line.quantity),
                 Decision::Rejected => continue,
             };
             add_call(line.product, op, first_invocation, evidence.completion);

@@ -88,6 +88,7 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     let latency_metric =
         |name: &str, quantile| optional_metric(name, latencies.quantile_ms(quantile));
     let mut report = Report::new(&findings, untested_reason, charts(history, &ledger));
+    // A `Figure` is a named metric.
     report.metrics = vec![
         Figure::new("orders-per-second", orders_per_second(history)),
         Figure::new("accepted", accepted_count as f64),

@@ -67,9 +67,9 @@ fn diagnose_final_stock(
     };
     if stock > max {
         let surplus = stock - max;
-        let duplicate = restocks()
+        let retried_restock = restocks()
             .find(|(_, restock)| restock.attempts.has_retries() && restock.quantity == surplus);
-        return match duplicate {
+        return match retried_restock {
             Some((id, _)) => (
                 "counted-twice",
                 format!("{surplus} too many, which equals the repeated restock {id}"),
@@ -82,7 +82,7 @@ fn diagnose_final_stock(
         let mut lines = order.lines.iter();
         lines.any(|line| line.product == product && line.quantity == deficit)
     };
-    let duplicate = ledger.orders.iter().find(|(_, order)| {
+    let retried_order = ledger.orders.iter().find(|(_, order)| {
         order.attempts.has_retries()
             && order.evidence_for(Decision::Accepted).is_some()
             && matches_deficit(order)
@@ -90,7 +90,7 @@ fn diagnose_final_stock(
     let lost_restock = restocks().find(|(_, restock)| {
         restock.quantity == deficit && restock.attempts.first_reply_index().is_some()
     });
-    match (lost_restock, duplicate) {
+    match (lost_restock, retried_order) {
         (Some((id, _)), _) => (
             "lost-restock",
             format!("{deficit} too few, which equals the acknowledged restock {id}"),

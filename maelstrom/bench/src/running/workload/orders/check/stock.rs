@@ -81,7 +81,7 @@ pub(super) fn report_oversold(
     }
     acceptances.sort_by_key(|(product, _, _, index)| (*product, *index));
     let mut examples: BTreeMap<&str, Example> = BTreeMap::new();
-    let mut previous_order: Option<(&str, &str, &Order<'_>)> = None;
+    let mut previous_acceptance: Option<(&str, &str, &Order<'_>)> = None;
     let mut first_oversold: Option<Oversold> = None;
     for (product, id, order, index) in acceptances {
         let product_totals = &totals_by_product[product];
@@ -96,14 +96,16 @@ pub(super) fn report_oversold(
                 describe_acceptance(id, order, product)
             );
             let mut operations = vec![index];
-            if let Some((_, id, order)) = previous_order.filter(|(other, _, _)| *other == product) {
+            if let Some((_, id, order)) =
+                previous_acceptance.filter(|(other, _, _)| *other == product)
+            {
                 text += &format!("; before it, {}", describe_acceptance(id, order, product));
                 operations.extend(order.decision_index(Decision::Accepted));
             }
             examples.insert(product, Example::new(text, operations));
             first_oversold.get_or_insert_with(|| Oversold::from_ledger(index, product, ledger));
         }
-        previous_order = Some((product, id, order));
+        previous_acceptance = Some((product, id, order));
     }
     CATALOG.report(findings, "oversold", examples.into_values().collect());
     first_oversold

@@ -36,15 +36,15 @@ fn history_entries(line: &str) -> String {
         ("restock", [id, product, quantity]) => {
             format!(":restock \"{id}\" :product \"{product}\" :quantity {quantity}")
         }
-        ("order", [id, lines @ ..]) => {
-            let lines: String = lines
+        ("order", [id, items @ ..]) => {
+            let items: String = items
                 .iter()
-                .map(|line| {
-                    let (product, quantity) = line.split_once(':').unwrap();
+                .map(|item| {
+                    let (product, quantity) = item.split_once(':').unwrap();
                     format!("[\"{product}\" {quantity}] ")
                 })
                 .collect();
-            format!(":order \"{id}\" :lines [{lines}]")
+            format!(":order \"{id}\" :lines [{items}]")
         }
         ("pay", [order, payment]) => {
             format!(":order \"{order}\" :payment \"{payment}\" :amount 1")
@@ -100,20 +100,23 @@ fn assert_valid(lines: &[&str]) {
 #[test]
 fn overselling_is_detected() {
     let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
-    let second = "1 order o2 p0:3 => accepted";
-    assert_eq!(anomalies(&[prefix[0], prefix[1], second]), ["oversold"]);
+    let second_order = "1 order o2 p0:3 => accepted";
+    assert_eq!(
+        anomalies(&[prefix[0], prefix[1], second_order]),
+        ["oversold"]
+    );
     assert_valid(&[prefix[0], prefix[1], "1 order o2 p0:2 => accepted"]);
     // A restock whose outcome is unknown may have happened.
-    assert_valid(&[prefix[0], prefix[1], "0 restock r2 p0 5", second]);
+    assert_valid(&[prefix[0], prefix[1], "0 restock r2 p0 5", second_order]);
     let refused = "0 restock r2 p0 5 => refused";
     assert_eq!(
-        anomalies(&[prefix[0], prefix[1], refused, second]),
+        anomalies(&[prefix[0], prefix[1], refused, second_order]),
         ["oversold"]
     );
 }
 
 #[test]
-fn repeated_order_counts_once() {
+fn retried_order_counts_once() {
     let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:5 => accepted"];
     assert_valid(&[
         prefix[0],
@@ -149,18 +152,25 @@ fn stock_read_must_be_within_bounds() {
 #[test]
 fn individually_valid_reads_may_contradict_each_other() {
     // The restock is concurrent with both reads. If the first read sees the restock, the second read must see it too.
-    let node = |n: u32, f: &str| format!("{{:product \"p0\" :node \"n{n}\" {f}}}");
+    let stock_value =
+        |node: u32, result: &str| format!("{{:product \"p0\" :node \"n{node}\" {result}}}");
     let restock = "{:restock \"r1\" :product \"p0\" :quantity 5 :node \"n0\"}";
-    let analyze_with = |first: u32, second: u32| {
+    let analyze_with = |first_read: u32, second_read: u32| {
         let text = [
             "2 invoke order {:order \"o9\" :lines [[\"p1\" 1]] :node \"n2\"}".to_owned(),
             "2 ok order {:order \"o9\" :lines [[\"p1\" 1]] :status \"rejected\" :node \"n2\"}"
                 .to_owned(),
             format!("0 invoke restock {restock}"),
-            format!("1 invoke stock {}", node(1, "")),
-            format!("1 ok stock {}", node(1, &format!(":stock {first}"))),
-            format!("1 invoke stock {}", node(1, "")),
-            format!("1 ok stock {}", node(1, &format!(":stock {second}"))),
+            format!("1 invoke stock {}", stock_value(1, "")),
+            format!(
+                "1 ok stock {}",
+                stock_value(1, &format!(":stock {first_read}"))
+            ),
+            format!("1 invoke stock {}", stock_value(1, "")),
+            format!(
+                "1 ok stock {}",
+                stock_value(1, &format!(":stock {second_read}"))
+            ),
             format!("0 ok restock {restock}"),
         ];
         let settings = Settings::new(&Orders, vec!["n0".to_owned()]);
@@ -210,13 +220,13 @@ fn captured_payment_is_visible_to_later_reads() {
         "0 pay o1 y1 => paid",
     ];
     assert_valid(&[prefix[0], prefix[1], prefix[2], "1 status o1 => paid y1"]);
-    let [a, b, c] = prefix;
+    let [restock, order, payment] = prefix;
     assert_eq!(
-        anomalies(&[a, b, c, "1 status o1 => accepted"]),
+        anomalies(&[restock, order, payment, "1 status o1 => accepted"]),
         ["stale-status"]
     );
     assert_eq!(
-        anomalies(&[a, b, c, "final 1 status o1 => accepted"]),
+        anomalies(&[restock, order, payment, "final 1 status o1 => accepted"]),
         ["lost-payment"]
     );
 }
@@ -243,20 +253,20 @@ fn held_payment_is_captured_when_order_is_accepted() {
 /// The node holds payment y2, but later captures payment y1 instead. That is allowed only if y1 was invoked before the
 /// order, because the node may then have held y1 too.
 #[test]
-fn in_flight_payment_may_count_as_held() {
+fn payment_invoked_before_its_order_may_have_been_held() {
     let prefix = ["0 restock r1 p0 5 => ok", "1 pay o1 y2 => held"].map(history_entries);
     let order = history_entries("2 order o1 p0:3 => accepted");
     let payment = history_entries("0 pay o1 y1 => paid");
     let (invocation, completion) = payment.split_once('\n').expect("two entries");
     let [restock, other_payment] = &prefix;
-    let analyze = |text: &str| {
+    let verdict_of = |text: &str| {
         let settings = Settings::new(&Orders, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
         check(&history(text), &settings).verdict()
     };
     let early_payment = format!("{restock}{invocation}\n{other_payment}{order}{completion}");
-    assert_ne!(analyze(&early_payment), Verdict::Invalid);
+    assert_ne!(verdict_of(&early_payment), Verdict::Invalid);
     let late_payment = format!("{restock}{other_payment}{order}{invocation}\n{completion}");
-    assert_eq!(analyze(&late_payment), Verdict::Invalid);
+    assert_eq!(verdict_of(&late_payment), Verdict::Invalid);
 }
 
 #[test]
@@ -281,9 +291,9 @@ fn double_payment_is_detected() {
         "0 order o1 p0:3 => accepted",
         "0 pay o1 y1 => paid",
     ];
-    let [a, b, c] = prefix;
-    assert_valid(&[a, b, c, "1 pay o1 y2 => refunded"]);
-    let actual = anomalies(&[a, b, c, "1 pay o1 y2 => paid"]);
+    let [restock, order, payment] = prefix;
+    assert_valid(&[restock, order, payment, "1 pay o1 y2 => refunded"]);
+    let actual = anomalies(&[restock, order, payment, "1 pay o1 y2 => paid"]);
     assert!(actual.contains(&"double-payment".to_owned()), "{actual:?}");
 }
 
@@ -310,8 +320,8 @@ fn captured_payment_must_not_be_refunded() {
         "0 order o1 p0:3 => accepted",
         "0 pay o1 y1 => paid",
     ];
-    let [a, b, c] = prefix;
-    let actual = anomalies(&[a, b, c, "1 pay o1 y1 => refunded"]);
+    let [restock, order, payment] = prefix;
+    let actual = anomalies(&[restock, order, payment, "1 pay o1 y1 => refunded"]);
     assert!(
         actual.contains(&"decision-changed".to_owned()),
         "{actual:?}"
@@ -340,10 +350,16 @@ fn wrong_final_stock_is_classified_by_likely_cause() {
         "0 order o1 p0:3 => accepted",
         "1 order o1 p0:3 => accepted",
     ];
-    let [a, b, c, d] = prefix;
+    let [restock_1, restock_2, order, order_retry] = prefix;
     // The correct stock is 5 + 7 - 3 = 9. The stock is 2 if restock r2 is lost, and 6 if order o1 is counted twice. No
     // single operation explains 8 or 11, so the checker reports those values as a `leak`.
-    assert_valid(&[a, b, c, d, "final 0 stock p0 => 9"]);
+    assert_valid(&[
+        restock_1,
+        restock_2,
+        order,
+        order_retry,
+        "final 0 stock p0 => 9",
+    ]);
     for (stock, anomaly) in [
         ("2", "lost-restock"),
         ("6", "counted-twice"),
@@ -351,11 +367,21 @@ fn wrong_final_stock_is_classified_by_likely_cause() {
         ("11", "leak"),
     ] {
         let read = format!("final 0 stock p0 => {stock}");
-        assert_eq!(anomalies(&[a, b, c, d, &read]), [anomaly], "{stock}");
+        assert_eq!(
+            anomalies(&[restock_1, restock_2, order, order_retry, &read]),
+            [anomaly],
+            "{stock}"
+        );
     }
-    let retry = "1 restock r2 p0 7 => ok";
+    let restock_retry = "1 restock r2 p0 7 => ok";
     assert_eq!(
-        anomalies(&[a, b, retry, c, "final 0 stock p0 => 16"]),
+        anomalies(&[
+            restock_1,
+            restock_2,
+            restock_retry,
+            order,
+            "final 0 stock p0 => 16"
+        ]),
         ["counted-twice"]
     );
 }
@@ -363,32 +389,40 @@ fn wrong_final_stock_is_classified_by_likely_cause() {
 #[test]
 fn final_reads_must_agree_across_nodes() {
     let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
-    let [a, b] = prefix;
+    let [restock, order] = prefix;
     assert_valid(&[
-        a,
-        b,
+        restock,
+        order,
         "final 0 statistics p0 => 1 3",
         "final 1 statistics p0 => 1 3",
     ]);
     let actual = anomalies(&[
-        a,
-        b,
+        restock,
+        order,
         "final 0 statistics p0 => 1 3",
         "final 1 statistics p0 => 0 0",
     ]);
     assert_eq!(actual, ["nodes-disagree", "wrong-statistics"]);
-    assert_eq!(anomalies(&[a, b, "final 1 stock p0"]), ["no-final-answer"]);
-    assert_valid(&[a, b, "final 1 stock p0 => refused", "final 1 stock p0 => 2"]);
+    assert_eq!(
+        anomalies(&[restock, order, "final 1 stock p0"]),
+        ["no-final-answer"]
+    );
+    assert_valid(&[
+        restock,
+        order,
+        "final 1 stock p0 => refused",
+        "final 1 stock p0 => 2",
+    ]);
 }
 
 #[test]
 fn final_statistics_must_match_accepted_orders() {
     let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
-    let [a, b] = prefix;
+    let [restock, order] = prefix;
     // Statistics may be stale before the final phase.
-    assert_valid(&[a, b, "0 statistics p0 => 0 0"]);
+    assert_valid(&[restock, order, "0 statistics p0 => 0 0"]);
     assert_eq!(
-        anomalies(&[a, b, "final 0 statistics p0 => 2 6"]),
+        anomalies(&[restock, order, "final 0 statistics p0 => 2 6"]),
         ["wrong-statistics"]
     );
 }
@@ -406,7 +440,7 @@ fn phantom_orders_and_payments_are_detected() {
 }
 
 #[test]
-fn verdict_is_unknown_without_sales() {
+fn verdict_is_unknown_if_no_order_is_accepted() {
     assert_eq!(analyze(&["0 stock p0 => 0"]).verdict(), Verdict::Unknown);
     let rejected = analyze(&["0 order o1 p0:3 => rejected", "1 order o2 p1:1 => rejected"]);
     assert_eq!(rejected.verdict(), Verdict::Unknown);

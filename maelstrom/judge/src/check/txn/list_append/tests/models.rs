@@ -53,12 +53,12 @@ fn session_must_read_its_own_writes() {
 /// read may miss its writes.
 #[test]
 fn indeterminate_transaction_has_no_real_time_successors() {
-    let unseen = sequential(&[
+    let late_effect = sequential(&[
         (0, "info [[:append x 1]]"),
         (1, "[[:r x nil]]"),
         (1, "[[:r x [1]]]"),
     ]);
-    assert_reports(&check_under("strict-serializable", &unseen), &[]);
+    assert_reports(&check_under("strict-serializable", &late_effect), &[]);
     // However, a read that ended before the transaction began must not see its append.
     let early_read = sequential(&[(1, "[[:r x [1]]]"), (0, "info [[:append x 1]]")]);
     assert_reports(
@@ -107,18 +107,18 @@ fn each_model_forbids_the_expected_anomalies() {
         "[[:append x 2] [:append y 2]]",
     ];
     let (read_x, read_y) = ("[[:r x [1 2]]]", "[[:r y [2 1]]]");
-    let update = ["[[:r x nil] [:append x 1]]", "[[:r x nil] [:append x 2]]"];
-    let (x, y) = ("[[:append x 1]]", "[[:append y 1]]");
-    let fork = ["[[:r x [1]] [:r y nil]]", "[[:r x nil] [:r y [1]]]"];
+    let updates = ["[[:r x nil] [:append x 1]]", "[[:r x nil] [:append x 2]]"];
+    let (append_x, append_y) = ("[[:append x 1]]", "[[:append y 1]]");
+    let fork_reads = ["[[:r x [1]] [:r y nil]]", "[[:r x nil] [:r y [1]]]"];
     let failed = "fail [[:append x 1]]";
     let circular_flow = ["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"];
     let histories = [
         // Duplicate element
-        concurrent(&[x, "[[:r x [1 1]]]"]),
+        concurrent(&[append_x, "[[:r x [1 1]]]"]),
         // Dirty write
         concurrent(&[writes[0], writes[1], read_x, read_y]),
         // Aborted read
-        concurrent(&[failed, "[[:r x [1]]]", y, "[[:r y [1]]]"]),
+        concurrent(&[failed, "[[:r x [1]]]", append_y, "[[:r y [1]]]"]),
         // Intermediate read
         concurrent(&["[[:append x 1] [:append x 2]]", "[[:r x [1]]]"]),
         // Dirty update
@@ -126,23 +126,28 @@ fn each_model_forbids_the_expected_anomalies() {
         // Circular information flow
         concurrent(&circular_flow),
         // Incompatible orders
-        concurrent(&[x, "[[:append x 2]]", "[[:r x [1]]]", "[[:r x [2 1]]]"]),
+        concurrent(&[
+            append_x,
+            "[[:append x 2]]",
+            "[[:r x [1]]]",
+            "[[:r x [2 1]]]",
+        ]),
         // Future read
         concurrent(&["[[:r x [1]] [:append x 1]]", "[[:r x [1]]]"]),
         // Internal inconsistency
         concurrent(&["[[:append x 1]]", "[[:r x [1]] [:append x 2] [:r x [1]]]"]),
         // Lost update
-        concurrent(&[update[0], update[1], read_x]),
+        concurrent(&[updates[0], updates[1], read_x]),
         // Read skew
         concurrent(&[writes[0], "[[:r x [1]] [:r y nil]]"]),
         // Long fork
-        concurrent(&[x, y, fork[0], fork[1]]),
+        concurrent(&[append_x, append_y, fork_reads[0], fork_reads[1]]),
         // Write skew
         concurrent(&["[[:r x nil] [:append y 1]]", "[[:r y nil] [:append x 1]]"]),
         // A session misses its own write
-        sequential(&[(0, x), (0, "[[:r x nil]]")]),
+        sequential(&[(0, append_x), (0, "[[:r x nil]]")]),
         // Stale read of another session's write
-        sequential(&[(0, x), (1, "[[:r x nil]]")]),
+        sequential(&[(0, append_x), (1, "[[:r x nil]]")]),
     ];
     let mut table = String::new();
     for model in [

@@ -31,8 +31,8 @@ pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case
         .iter()
         .map(|_| *BALANCES.choose(rng).unwrap())
         .collect();
-    let is_read = |index: &usize| index % 2 == 1 && spans[*index].outcome == Kind::Ok;
-    let reads: Vec<usize> = (0..spans.len()).filter(is_read).collect();
+    let is_successful_read = |index: &usize| index % 2 == 1 && spans[*index].outcome == Kind::Ok;
+    let reads: Vec<usize> = (0..spans.len()).filter(is_successful_read).collect();
     let sum = |read: usize| i128::from(balances[read].iter().sum::<i64>());
     let is_valid = reads.iter().all(|&read| {
         sum(read) == options.total.unwrap_or(sum(reads[0]))

@@ -41,7 +41,7 @@ impl Operation {
 
     /// Returns the records that this operation polled. There are none if the operation did not
     /// succeed.
-    fn records(&self) -> impl Iterator<Item = Record> {
+    fn returned_records(&self) -> impl Iterator<Item = Record> {
         self.polled_records
             .iter()
             .flatten()
@@ -50,7 +50,7 @@ impl Operation {
     }
 
     /// Returns whether this operation sends the message of `record`. The offset is not compared.
-    fn sends(&self, record: Record) -> bool {
+    fn is_send_of(&self, record: Record) -> bool {
         self.sent_record.is_some_and(|sent_record| {
             (sent_record.key, sent_record.message) == (record.key, record.message)
         })
@@ -74,7 +74,7 @@ impl Operation {
             },
         );
         let log = |key| {
-            let records = self.records().filter(|record| record.key == key);
+            let records = self.returned_records().filter(|record| record.key == key);
             let pairs = Vec::from_iter(records.map(|record| [record.offset, record.message]));
             (lists_empty_logs || !pairs.is_empty()).then(|| format!("{key} {pairs:?} "))
         };
@@ -206,8 +206,8 @@ impl Logs<'_> {
                 let operation = |index: usize| &self.operations[order[index]];
                 (0..order.len()).all(|index| {
                     let was_sent =
-                        |record| (0..index).any(|earlier| operation(earlier).sends(record));
-                    operation(index).records().all(was_sent)
+                        |record| (0..index).any(|earlier| operation(earlier).is_send_of(record));
+                    operation(index).returned_records().all(was_sent)
                 })
             },
         )
@@ -220,7 +220,7 @@ impl Logs<'_> {
             Some(
                 self.seen_records
                     .iter()
-                    .find(|record| operation.sends(**record))?
+                    .find(|record| operation.is_send_of(**record))?
                     .offset,
             )
         };
@@ -252,7 +252,10 @@ impl Logs<'_> {
             {
                 position = None;
             }
-            for record in operation.records().filter(|record| record.key == key) {
+            for record in operation
+                .returned_records()
+                .filter(|record| record.key == key)
+            {
                 let later = self
                     .seen_records
                     .iter()
@@ -271,7 +274,7 @@ impl Logs<'_> {
     /// Returns whether every seen record appears in some poll. Polled records satisfy this
     /// trivially, so in effect this method checks that no acknowledged send is lost.
     fn are_all_messages_delivered(&self) -> bool {
-        let polled_records = || self.operations.iter().flat_map(Operation::records);
+        let polled_records = || self.operations.iter().flat_map(Operation::returned_records);
         self.seen_records
             .iter()
             .all(|record| polled_records().any(|polled_record| polled_record == *record))
@@ -303,7 +306,7 @@ impl Logs<'_> {
         };
         let empty_polls = polls()
             .rev()
-            .take_while(|poll| poll.records().next().is_none());
+            .take_while(|poll| poll.returned_records().next().is_none());
         let earlier_operations = self
             .operations
             .iter()
@@ -315,7 +318,7 @@ impl Logs<'_> {
             || sent_records.all(|sent_record| {
                 let mut polled_records = own_operations[index..]
                     .iter()
-                    .flat_map(|operation| operation.records());
+                    .flat_map(|operation| operation.returned_records());
                 polled_records.any(|record| {
                     record.key == sent_record.key && record.offset >= sent_record.offset
                 })
@@ -329,7 +332,7 @@ pub(super) fn case(_: &str, _: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let logs = Logs {
         operations: &operations,
         seen_records: successful_operations
-            .flat_map(|operation| operation.records().chain(operation.sent_record))
+            .flat_map(|operation| operation.returned_records().chain(operation.sent_record))
             .collect(),
     };
     let is_valid = logs.are_offsets_consistent()

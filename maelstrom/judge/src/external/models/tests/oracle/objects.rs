@@ -112,9 +112,9 @@ impl ConfiguredModel<'_> {
         self.model.ends_with("register")
     }
 
-    /// Returns whether a compare-and-set always completes with a value of the register, even if the
-    /// comparison fails. With `CasReturns::Found`, this is the value before the operation. With
-    /// `CasReturns::Left`, it is the value afterward.
+    /// Returns whether a compare-and-set returns the register's value, regardless of whether the
+    /// comparison succeeds. `CasReturns::Found` means the value before the operation, and
+    /// `CasReturns::Left` means the value after it.
     fn cas_returns_values(&self) -> bool {
         matches!(
             self.options.cas_returns,
@@ -144,8 +144,8 @@ impl ConfiguredModel<'_> {
         let mut order = Vec::from_iter(0..operations.len());
         order.sort_by_cached_key(|index| operations[*index].span.start + rng.random_range(0..20));
         let mut states = [self.initial_state.clone(), self.initial_state.clone()];
-        for operation in order {
-            let step = &mut operations[operation];
+        for index in order {
+            let step = &mut operations[index];
             let state = &mut states[step.key];
             if step.f == "cas" {
                 let register_value = state.first().copied().filter(|_| rng.random_bool(0.8));
@@ -210,7 +210,7 @@ impl ConfiguredModel<'_> {
 
     /// Splits an operation into atomic steps. Each step keeps only as much of the result as the
     /// client could observe.
-    fn steps(&self, operation: &Step) -> Vec<Step> {
+    fn split_into_steps(&self, operation: &Step) -> Vec<Step> {
         let mut step = operation.clone();
         let [from, to] = step.argument;
         match (
@@ -255,7 +255,7 @@ impl ConfiguredModel<'_> {
 
     /// Returns whether some order of the steps produces their recorded results. The order must
     /// respect `precedes`, and must keep the steps of each operation in sequence.
-    fn has_order(&self, steps: &[Step], precedes: fn(Span, Span) -> bool) -> bool {
+    fn has_legal_order(&self, steps: &[Step], precedes: fn(Span, Span) -> bool) -> bool {
         let spans: Vec<Span> = steps.iter().map(|step| step.span).collect();
         let states = [self.initial_state.clone(), self.initial_state.clone()];
         exists_execution(
@@ -272,7 +272,7 @@ impl ConfiguredModel<'_> {
     }
 
     /// Converts each register operation to a transaction.
-    fn transactions(&self, steps: &[Step]) -> TxnHistory {
+    fn to_transactions(&self, steps: &[Step]) -> TxnHistory {
         let transaction = |step: &Step| {
             let access = |is_read, value: &[i64]| transactions::Step {
                 is_read,
@@ -306,11 +306,11 @@ impl ConfiguredModel<'_> {
                 eventual::counter_verdict(steps, self.initial_state[0])
             }
             "set" if name == "eventual" => eventual::set_verdict(steps),
-            _ if is_exact => Verdict::from_valid(self.has_order(steps, precedes)),
+            _ if is_exact => Verdict::from_valid(self.has_legal_order(steps, precedes)),
             _ if self.is_register() && name != "eventual" => {
-                Verdict::from_valid(self.transactions(steps).holds(name))
+                Verdict::from_valid(self.to_transactions(steps).holds(name))
             }
-            _ if self.has_order(steps, precedes) => Verdict::Valid,
+            _ if self.has_legal_order(steps, precedes) => Verdict::Valid,
             _ => Verdict::Unknown,
         }
     }
@@ -332,7 +332,7 @@ impl OrderConstraint {
         } else {
             canonical_name(name)
         };
-        let has_sessions = name.starts_with("strong-session-")
+        let respects_session_order = name.starts_with("strong-session-")
             || [
                 "causal",
                 "PRAM",
@@ -343,7 +343,7 @@ impl OrderConstraint {
             ]
             .contains(&name);
         OrderConstraint {
-            precedes: if has_sessions {
+            precedes: if respects_session_order {
                 Span::precedes_in_session
             } else if name.starts_with("strong-") || name == "eventual" {
                 Span::precedes
@@ -364,14 +364,15 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
         options,
         initial_state: Vec::from_iter(initial.or((model == "counter").then_some(0))),
     };
-    let mut names: Vec<&str> = options.consistency.iter().map(String::as_str).collect();
-    if names.is_empty() {
-        names.push("linearizable");
+    let mut consistency_models: Vec<&str> =
+        options.consistency.iter().map(String::as_str).collect();
+    if consistency_models.is_empty() {
+        consistency_models.push("linearizable");
     }
     // If a consistency model's constraint is not exact, register operations are checked as
     // transactions instead. That check requires every written value to be unique.
     let is_checked_as_transactions = configured_model.is_register()
-        && names
+        && consistency_models
             .iter()
             .any(|name| !OrderConstraint::for_model(name).is_exact);
     let operations =
@@ -379,13 +380,13 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     let spans: Vec<Span> = operations.iter().map(|operation| operation.span).collect();
     let steps: Vec<Step> = operations
         .iter()
-        .flat_map(|operation| configured_model.steps(operation))
+        .flat_map(|operation| configured_model.split_into_steps(operation))
         .collect();
     let is_indeterminate =
         |f| (steps.iter()).any(|step| step.f == f && step.span.outcome == Kind::Info);
-    let is_eventual = names.contains(&"eventual");
+    let is_eventual = consistency_models.contains(&"eventual");
     // The checker may return an unknown verdict if the history has too few reads of an object.
-    let is_untested = |step: &Step| match model {
+    let has_too_few_reads = |step: &Step| match model {
         "set" => !eventual::is_set_tested(&steps, step.key, is_eventual),
         "counter" => is_eventual && eventual::final_reads(&steps, step.key).next().is_none(),
         _ => false,
@@ -400,13 +401,13 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
                 &configured_model.format_value(step, kind),
             )
         }),
-        verdict: names
+        verdict: consistency_models
             .iter()
             .map(|name| configured_model.verdict(name, &steps))
             .max()
             .unwrap(),
         may_be_unknown: is_indeterminate("drain")
             || (is_checked_as_transactions && is_indeterminate("cas"))
-            || steps.iter().any(is_untested),
+            || steps.iter().any(has_too_few_reads),
     }
 }

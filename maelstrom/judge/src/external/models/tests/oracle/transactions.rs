@@ -101,7 +101,7 @@ impl TxnHistory {
         writes.map(|write| write.value[0]).collect()
     }
 
-    fn writes(&self, txn: usize, key: usize, step_count: usize) -> bool {
+    fn writes_key(&self, txn: usize, key: usize, step_count: usize) -> bool {
         !self.written_values(txn, key, step_count).is_empty()
     }
 
@@ -109,7 +109,7 @@ impl TxnHistory {
         order
             .iter()
             .copied()
-            .filter(|txn| self.writes(*txn, key, usize::MAX))
+            .filter(|txn| self.writes_key(*txn, key, usize::MAX))
             .collect()
     }
 
@@ -214,9 +214,9 @@ impl TxnHistory {
             let is_first_access = self.steps[txn][..step]
                 .iter()
                 .all(|earlier_step| earlier_step.key != read.key);
-            let is_final = !committed_values.is_empty()
+            let reads_last_write = !committed_values.is_empty()
                 && self.value(&writers, read.key, &[]) == committed_values;
-            !(is_first_access && is_final && self.writes(txn, read.key, usize::MAX))
+            !(is_first_access && reads_last_write && self.writes_key(txn, read.key, usize::MAX))
                 || position(writers[0]) <= position(txn)
         })
     }
@@ -266,22 +266,22 @@ impl TxnHistory {
             order.iter().find(|txn| [a, b].contains(txn)) == Some(&a)
         });
         // As in the literature, `wr`, `ww` and `rw` are the write-read, write-write and read-write
-        // dependencies, and `so` is the session order. `wr_until` and `ww_until` consider only the
-        // first `step_count` steps of the dependent transaction.
-        let wr_until = |step_count: usize| {
+        // dependencies, and `so` is the session order. `wr_before_step` and `ww_before_step`
+        // consider only the first `step_count` steps of the dependent transaction.
+        let wr_before_step = |step_count: usize| {
             Relation::from_predicate(order, |a, b| {
                 reads
                     .iter()
                     .any(|read| read.txn == b && read.step < step_count && observes(read, a))
             })
         };
-        let ww_until = |step_count: usize| {
+        let ww_before_step = |step_count: usize| {
             let conflict = |a, b| {
-                (0..3).any(|key| writers[key].contains(&a) && self.writes(b, key, step_count))
+                (0..3).any(|key| writers[key].contains(&a) && self.writes_key(b, key, step_count))
             };
             Relation::from_predicate(order, |a, b| commit_order.contains(a, b) && conflict(a, b))
         };
-        let (wr, ww) = (wr_until(usize::MAX), ww_until(usize::MAX));
+        let (wr, ww) = (wr_before_step(usize::MAX), ww_before_step(usize::MAX));
         let rw = Relation::from_predicate(order, |a, b| {
             reads
                 .iter()
@@ -296,7 +296,7 @@ impl TxnHistory {
         };
         let all_reads_see = |visible: Relation| reads.iter().all(|read| read_sees(read, visible));
         // Like `all_reads_see`, but the relation depends on the step index of the read.
-        let each_read_sees = |visible: &dyn Fn(usize) -> Relation| {
+        let all_reads_see_per_step = |visible: &dyn Fn(usize) -> Relation| {
             reads.iter().all(|read| read_sees(read, visible(read.step)))
         };
         let so = Relation::from_predicate(order, is_session_ordered);
@@ -312,18 +312,18 @@ impl TxnHistory {
                     .any(|step| !step.is_read && step.key == read.key)
                     || read_sees(read, commit_order)
             }),
-            "monotonic-atomic-view" => each_read_sees(&wr_until),
-            "monotonic-view" => each_read_sees(&|step| {
-                let direct_dependencies = wr_until(step).union(ww_until(step));
+            "monotonic-atomic-view" => all_reads_see_per_step(&wr_before_step),
+            "monotonic-view" => all_reads_see_per_step(&|step| {
+                let direct_dependencies = wr_before_step(step).union(ww_before_step(step));
                 direct_dependencies.union(
                     dependencies
                         .transitive_closure()
                         .compose(direct_dependencies),
                 )
             }),
-            "monotonic-snapshot-read" => {
-                each_read_sees(&|step| wr_until(step).union(commit_order.compose(wr_until(step))))
-            }
+            "monotonic-snapshot-read" => all_reads_see_per_step(&|step| {
+                wr_before_step(step).union(commit_order.compose(wr_before_step(step)))
+            }),
             "read-atomic" => all_reads_see(wr),
             "update-atomic" => all_reads_see(dependencies),
             "causal-cerone" => all_reads_see(wr.transitive_closure()),

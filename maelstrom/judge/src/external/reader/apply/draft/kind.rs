@@ -59,10 +59,10 @@ impl DraftEntry {
         let status = self.get(Field::Status);
         // Some files use the status 0 to mark an invocation. But if the entry has a start time, a
         // numeric status is the operation's result code instead.
-        let is_code =
+        let is_result_code =
             transcript.cells.as_name(status).is_none() && !self.get(Field::Start).is_absent();
         match transcript.lookup_kind(status) {
-            Some(Kind::Invoke) if !is_code => Some(Kind::Invoke),
+            Some(Kind::Invoke) if !is_result_code => Some(Kind::Invoke),
             _ if status.is_nil_or_absent() && self.get(Field::Success).is_absent() => None,
             _ => Some(Kind::Ok),
         }

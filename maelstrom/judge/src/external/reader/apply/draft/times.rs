@@ -66,14 +66,15 @@ impl DraftEntry {
         let has = |field| !self.get(field).is_absent();
         // If the entry has no duration field, its time field stands in for a missing start or end
         // field.
-        let (start, end) = match (has(Field::Start), has(Field::End), has(Field::Duration)) {
-            (false, _, false) => (Field::Time, Field::End),
-            (true, false, false) => (Field::Start, Field::Time),
-            _ => (Field::Start, Field::End),
-        };
+        let (start_field, end_field) =
+            match (has(Field::Start), has(Field::End), has(Field::Duration)) {
+                (false, _, false) => (Field::Time, Field::End),
+                (true, false, false) => (Field::Start, Field::Time),
+                _ => (Field::Start, Field::End),
+            };
         let (mut start, mut end) = (
-            self.take_raw_time(start, transcript)?,
-            self.take_raw_time(end, transcript)?,
+            self.take_raw_time(start_field, transcript)?,
+            self.take_raw_time(end_field, transcript)?,
         );
         // Compute a missing start or end time from the duration.
         if start.is_none() || end.is_none() {
