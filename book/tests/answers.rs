@@ -103,10 +103,10 @@ fn maelstrom_network_matches_default_simulation_latency() {
 fn command_does_not_affect_earlier_messages() {
     let [without_command, with_command] =
         ["", r#"{"at":6,"do":"kill","node":"n1"}"#].map(|commands| {
-            let run = simulate("broadcast", "retry", commands);
+            let response = simulate("broadcast", "retry", commands);
             // The response contains a recording of the run. In the recording, `m` is the table of messages, and its
             // column `t` holds the microseconds between consecutive sends.
-            let time_deltas = run.run["m"]["t"].as_array().expect("a column").clone();
+            let time_deltas = response.run["m"]["t"].as_array().expect("a column").clone();
             let mut sent_us = 0;
             let earlier_messages = time_deltas.iter().take_while(|delta| {
                 sent_us += delta.as_i64().expect("a number");
@@ -114,7 +114,7 @@ fn command_does_not_affect_earlier_messages() {
             });
             let count = earlier_messages.count();
             assert!(count > 50, "{count} messages were sent before the command");
-            run.bodies[..count].to_vec()
+            response.bodies[..count].to_vec()
         });
     assert_eq!(without_command, with_command);
 }

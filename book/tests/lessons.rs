@@ -124,35 +124,35 @@ fn handwritten_output_is_replaced_with_the_real_output() {
 
 #[test]
 fn false_or_unchecked_claim_is_an_error() {
-    let valid_claim = "expect = 'valid'";
+    let true_claim = "expect = 'valid'";
     let drop_command =
         r#"commands = '{"at":0,"do":"drop","message":{"from":"n0","to":"n0","nth":1}}'"#;
     for (readme, claims, expected) in [
         ("", "expect = 'invalid'", "expected invalid, but got"),
         (
             "",
-            &*format!("{valid_claim}\nprints = ['Verdict', 'Metrics']"),
+            &*format!("{true_claim}\nprints = ['Verdict', 'Metrics']"),
             "expected Metrics",
         ),
         (
             "",
-            &format!("{valid_claim}\nnetwork = 'independent'"),
+            &format!("{true_claim}\nnetwork = 'independent'"),
             "must say",
         ),
         (
             "",
-            &format!("{valid_claim}\n{drop_command}"),
+            &format!("{true_claim}\n{drop_command}"),
             "set network to",
         ),
         (
             "`make lesson-echo RUN=runtime STEP=x`",
-            valid_claim,
+            true_claim,
             "claims no verdict",
         ),
-        ("`make lesson-echo RUN=other`", valid_claim, "has no run"),
+        ("`make lesson-echo RUN=other`", true_claim, "has no run"),
         (
             "```json\n{type: 1}\n```",
-            valid_claim,
+            true_claim,
             "key must be a string",
         ),
     ] {
@@ -207,11 +207,11 @@ fn figure_8_run() -> toml::Table {
 #[test]
 fn shrunk_attack_can_be_replayed_against_any_step() {
     let run = figure_8_run();
-    let simulate = |step: &str, shrunk: &str| -> Json {
+    let simulate = |step: &str, token: &str| -> Json {
         let request = json!({
             "challenge": "lin-kv", "step": step, "network": "maelstrom", "commands": "",
             "nodes": run["nodes"], "rate": run["rate"], "latency_ms": run["latency-ms"], "seconds": run["seconds"],
-            "faults": run["faults"], "seed": run["seed"], "shrunk": shrunk,
+            "faults": run["faults"], "seed": run["seed"], "shrunk": token,
         });
         // A `Conversation` is the simulator's JSON interface.
         serde_json::from_str(&Conversation::default().handle_line(&request.to_string())).unwrap()
@@ -231,13 +231,13 @@ fn shrunk_attack_can_be_replayed_against_any_step() {
 
 #[test]
 #[ignore = "shrinks five attacks, which takes half a minute"]
-fn outdated_attack_fails_and_suggests_a_working_replacement() {
+fn error_for_an_outdated_attack_suggests_a_working_replacement() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lessons/attack/lin-kv");
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join("README.md"), "").unwrap();
-    let count_pictures = |attack: &str| {
+    let count_pictures = |toml_overrides: &str| {
         let mut run = figure_8_run();
-        run.extend(attack.parse::<toml::Table>().unwrap());
+        run.extend(toml_overrides.parse::<toml::Table>().unwrap());
         let lesson_toml = toml::to_string(&BTreeMap::from([("run", [run])])).unwrap();
         fs::write(folder.join("lesson.toml"), lesson_toml).unwrap();
         Lesson::of(&folder).map(|lesson| lesson.unwrap().pictures.len())

@@ -32,23 +32,23 @@ const REQUESTS: [&str; 4] = [
 /// Sends `REQUESTS` to the module, and returns one response per line. If Node.js is not installed, reports the test as
 /// skipped and returns `None`.
 fn run_in_nodejs(module: &Path) -> Option<String> {
-    let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("site/assets/program.js");
-    let node = Command::new("node")
+    let loader_script = Path::new(env!("CARGO_MANIFEST_DIR")).join("site/assets/program.js");
+    let nodejs = Command::new("node")
         .args(["--input-type=module", "--eval", SCRIPT])
-        .args([&program, module])
+        .args([&loader_script, module])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn();
-    let Ok(mut node) = node else {
+    let Ok(mut nodejs) = nodejs else {
         skipped("the module runs in Node.js, which is not on the path");
         return None;
     };
-    let mut input = node.stdin.take().expect("the input is a pipe");
+    let mut input = nodejs.stdin.take().expect("the input is a pipe");
     input
         .write_all(REQUESTS.join("\n").as_bytes())
         .expect("Node.js reads its input");
     drop(input);
-    let output = node.wait_with_output().expect("Node.js exits");
+    let output = nodejs.wait_with_output().expect("Node.js exits");
     assert!(
         output.status.success(),
         "Node.js failed; see its output above"

@@ -31,9 +31,14 @@ const DECOMPRESSOR_FILE: &str = "book-unpack.wasm";
 /// hold the whole simulator.
 const DICTIONARY_SIZE: u32 = 8 << 20;
 
-/// Writes the assets to `out_dir`, the root of the site. `module` is the path of the simulator's WebAssembly module. If
-/// `is_draft` is true, compression is faster but weaker.
-pub fn write(repository: &Path, module: &Path, out_dir: &Path, is_draft: bool) -> Result<()> {
+/// Writes the assets to `out_dir`, the root of the site. `simulator_path` is the path of the simulator's WebAssembly
+/// module. If `is_draft` is true, compression is faster but weaker.
+pub fn write(
+    repository: &Path,
+    simulator_path: &Path,
+    out_dir: &Path,
+    is_draft: bool,
+) -> Result<()> {
     let styles = STYLES
         .iter()
         .map(|path| fs::read_to_string(repository.join(path)).with_context(|| (*path).to_owned()));
@@ -43,8 +48,8 @@ pub fn write(repository: &Path, module: &Path, out_dir: &Path, is_draft: bool) -
     )?;
     let read =
         |path: &Path| fs::read(path).with_context(|| format!("the module {}", path.display()));
-    let decompressor = gzip(&read(&module.with_file_name(DECOMPRESSOR_FILE))?)?;
-    let simulator = lzma(&read(module)?, if is_draft { 0 } else { 9 })?;
+    let decompressor = gzip(&read(&simulator_path.with_file_name(DECOMPRESSOR_FILE))?)?;
+    let simulator = lzma(&read(simulator_path)?, if is_draft { 0 } else { 9 })?;
     fs::write(out_dir.join("unpack.wasm.gz"), &decompressor)?;
     fs::write(out_dir.join("clusters.wasm.lzma"), &simulator)?;
     // A page cannot fetch files if it was opened from a `file:` URL. For that case, also embed both modules in a

@@ -14,24 +14,22 @@ use crate::lesson::LessonSpec;
 
 /// Fails if a `lesson.toml` names a step that the simulator lacks. If `should_run_scenarios` is set, also fails if a
 /// scenario does not produce its expected verdict. Each mismatch is printed to standard error.
-///
-/// `module` is the path of the simulator's WebAssembly module.
 pub fn check(
     repository: &Path,
-    module: &Path,
+    wasm_module: &Path,
     specs: &[LessonSpec],
     should_run_scenarios: bool,
 ) -> Result<()> {
     let lessons: Vec<_> = specs.iter().map(LessonSpec::page_data).collect();
     let input = json!({ "lessons": lessons, "runsScenarios": should_run_scenarios });
     ensure!(
-        module.is_file(),
+        wasm_module.is_file(),
         "cannot find the module {}",
-        module.display()
+        wasm_module.display()
     );
     let mut node_process = Command::new("node")
         .arg(repository.join("book/site/claims.mjs"))
-        .arg(module)
+        .arg(wasm_module)
         .stdin(Stdio::piped())
         .spawn()
         .context("cannot run `node`: building the book needs Node.js 20 or later")?;
@@ -44,7 +42,7 @@ pub fn check(
     ensure!(
         node_process.wait()?.success(),
         "the lessons do not match the simulator in {}",
-        module.display()
+        wasm_module.display()
     );
     Ok(write_result?)
 }

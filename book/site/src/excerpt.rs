@@ -23,14 +23,14 @@ pub struct Sources(Vec<(PathBuf, String)>);
 
 impl Sources {
     /// Reads all Rust files under a directory, and sorts them by path.
-    pub fn read(folder: &Path) -> Result<Sources> {
+    pub fn read(directory: &Path) -> Result<Sources> {
         let mut sources = Vec::new();
-        let mut folders = vec![folder.to_owned()];
-        while let Some(folder) = folders.pop() {
-            for entry in fs::read_dir(&folder)? {
+        let mut directories = vec![directory.to_owned()];
+        while let Some(directory) = directories.pop() {
+            for entry in fs::read_dir(&directory)? {
                 let path = entry?.path();
                 if path.is_dir() {
-                    folders.push(path);
+                    directories.push(path);
                 } else if path.extension().is_some_and(|extension| extension == "rs") {
                     let text = fs::read_to_string(&path)?;
                     sources.push((path, text));
@@ -47,22 +47,22 @@ impl Sources {
         let first_part = code.split(ELLIPSIS).next()?;
         self.0
             .iter()
-            .find_map(|(file, text)| locate_in(file, text, first_part))
+            .find_map(|(file, text)| locate_in_file(file, text, first_part))
     }
 
     /// Searches `file` for the first Rust item (such as a function) in the excerpt `items`. That item ends at the
     /// excerpt's first blank line. The remaining items are ignored, because they may come from elsewhere in the file.
     pub fn find_first_item(&self, file: &Path, items: &str) -> Option<Location> {
         let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
-        locate_in(file, text, items.split("\n\n").next()?)
+        locate_in_file(file, text, items.split("\n\n").next()?)
     }
 }
 
 /// Searches `text`, the contents of `file`, for the lines of `code`. Indentation is ignored.
-fn locate_in(file: &Path, text: &str, code: &str) -> Option<Location> {
+fn locate_in_file(file: &Path, text: &str, code: &str) -> Option<Location> {
     let excerpt_lines: Vec<&str> = code.trim().lines().map(str::trim).collect();
-    let lines: Vec<&str> = text.lines().map(str::trim).collect();
-    let line_index = lines
+    let file_lines: Vec<&str> = text.lines().map(str::trim).collect();
+    let line_index = file_lines
         .windows(excerpt_lines.len().max(1))
         .position(|window| window == excerpt_lines)?;
     Some(Location {

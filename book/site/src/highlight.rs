@@ -28,11 +28,11 @@ pub fn json(code: &str) -> Markup {
     })
 }
 
-fn highlight(code: &str, next_token: impl Fn(&str) -> Token) -> Markup {
+fn highlight(code: &str, read_token: impl Fn(&str) -> Token) -> Markup {
     let mut output = String::new();
     let mut rest = code;
     while !rest.is_empty() {
-        let (class, length) = next_token(rest);
+        let (class, length) = read_token(rest);
         let (text, after) = rest.split_at(length);
         let markup = match class {
             Some(class) => html! { span class=(class) { (text) } },

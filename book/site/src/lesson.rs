@@ -144,15 +144,15 @@ impl<'a, 't> Writer<'a, 't> {
                 }
             }
             Event::Start(Tag::CodeBlock(kind)) => {
-                let language = match kind {
-                    CodeBlockKind::Fenced(language) => language.to_string(),
+                let info = match kind {
+                    CodeBlockKind::Fenced(info) => info.to_string(),
                     CodeBlockKind::Indented => String::new(),
                 };
-                self.current_code_block = Some((language, String::new()));
+                self.current_code_block = Some((info, String::new()));
             }
             Event::End(TagEnd::CodeBlock) => {
-                let (language, code) = self.current_code_block.take().unwrap_or_default();
-                let block = self.render_code_block(&language, &code);
+                let (info, code) = self.current_code_block.take().unwrap_or_default();
+                let block = self.render_code_block(&info, &code);
                 self.push_raw_html(block);
             }
             Event::Start(Tag::Heading { .. } | Tag::Paragraph | Tag::Item) => {
@@ -290,7 +290,7 @@ impl<'a, 't> Writer<'a, 't> {
         let markup = match words.next() {
             Some("rust") => self.render_rust_block(words.next(), code),
             Some("json") => html! { pre { code { (render_rows(code, highlight::json)) } } },
-            Some("console") => self.render_output_block(code),
+            Some("console") => self.render_console_block(code),
             _ => html! { pre { code { (code) } } },
         };
         markup.into_string()
@@ -308,13 +308,13 @@ impl<'a, 't> Writer<'a, 't> {
     }
 
     /// Renders a command and its output, followed by a button if the command replays a scenario.
-    fn render_output_block(&mut self, code: &str) -> Markup {
-        let prompt = code.lines().next().unwrap_or_default();
-        let command = self.render_command(prompt.trim_start_matches("$ "), true);
+    fn render_console_block(&mut self, code: &str) -> Markup {
+        let first_line = code.lines().next().unwrap_or_default();
+        let button = self.render_command(first_line.trim_start_matches("$ "), true);
         html! {
             figure.code {
                 pre.output { samp { (render_rows(code, |line| html! { (line) })) } }
-                @if let Some(command) = command { figcaption { (command) } }
+                @if let Some(button) = button { figcaption { (button) } }
             }
         }
     }

@@ -148,17 +148,17 @@ fn request_fields(options: &str) -> Result<BTreeMap<&'static str, serde_json::Va
     Ok(fields)
 }
 
-/// Reads the protocol description at the path `protocol`, and returns two of its sections: the task and the checker's
+/// Reads the protocol description at `protocol_path`, and returns two of its sections: the task and the checker's
 /// requirements. The sections about the command line are omitted.
-pub fn read_protocol(repository: &Path, protocol: &str) -> Result<[String; 2]> {
-    let text =
-        fs::read_to_string(repository.join(protocol)).with_context(|| protocol.to_owned())?;
+pub fn read_protocol(repository: &Path, protocol_path: &str) -> Result<[String; 2]> {
+    let text = fs::read_to_string(repository.join(protocol_path))
+        .with_context(|| protocol_path.to_owned())?;
     let mut sections = text.split("\n## ");
     let task = sections.next().unwrap_or_default().to_owned();
     let requirements =
         sections.find_map(|section| section.strip_prefix("What the checker requires\n"));
     let requirements = requirements
-        .with_context(|| format!("{protocol} has no section on what the checker requires"))?;
+        .with_context(|| format!("{protocol_path} has no section on what the checker requires"))?;
     Ok([task, requirements.to_owned()])
 }
 

@@ -125,7 +125,7 @@ impl Page<'_> {
 mod tests {
     use super::*;
 
-    fn render_lesson_page(url: Option<&str>) -> String {
+    fn render_echo_page(url: Option<&str>) -> String {
         let page = Page {
             title: "Echo",
             description: "",
@@ -141,7 +141,7 @@ mod tests {
     #[test]
     fn preview_urls_are_absolute_if_site_url_is_set() {
         for url in ["https://example.org/book", "https://example.org/book/"] {
-            let html = render_lesson_page(Some(url));
+            let html = render_echo_page(Some(url));
             for tag in [
                 r#""og:image" content="https://example.org/book/preview.png""#,
                 r#""og:url" content="https://example.org/book/challenges/echo/index.html""#,
@@ -149,7 +149,7 @@ mod tests {
                 assert!(html.contains(tag), "{html}");
             }
         }
-        assert!(render_lesson_page(None).contains(r#""og:image" content="../../preview.png""#));
+        assert!(render_echo_page(None).contains(r#""og:image" content="../../preview.png""#));
     }
 
     #[test]

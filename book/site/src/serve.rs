@@ -46,14 +46,14 @@ pub fn serve(root: &Path, port: u16) -> Result<()> {
 fn respond(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
     stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
     let mut lines = BufReader::new((&stream).take(MAX_REQUEST_BYTES)).lines();
-    let request = lines.next().transpose()?.unwrap_or_default();
+    let request_line = lines.next().transpose()?.unwrap_or_default();
     // Drain the headers. Closing a socket with unread data resets the connection, which can discard the response.
     for line in lines {
         if line?.is_empty() {
             break;
         }
     }
-    let mut words = request.split(' ');
+    let mut words = request_line.split(' ');
     let url = words
         .next()
         .filter(|method| *method == "GET")
@@ -71,7 +71,7 @@ fn respond(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
     let content_type = CONTENT_TYPES
         .iter()
         .find(|(known_extension, _)| Some(*known_extension) == extension);
-    let content_type = content_type.map_or("text/plain; charset=utf-8", |(_, name)| name);
+    let content_type = content_type.map_or("text/plain; charset=utf-8", |(_, mime_type)| mime_type);
     let length = file.metadata()?.len();
     write!(
         stream,

@@ -58,18 +58,18 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
     let readme_path = |name: &str| Path::new("challenges").join(name).join("README.md");
     site.seen
         .extend(LESSONS.iter().map(|entry| readme_path(entry.name)));
-    let mut lessons = Vec::new();
+    let mut lesson_cards = Vec::new();
     for (lesson_index, entry) in LESSONS.iter().enumerate() {
         let lesson_file = readme_path(entry.name);
-        lessons.push(
+        lesson_cards.push(
             site.write_lesson(lesson_index, &lesson_file, &specs[lesson_index])
                 .with_context(|| format!("{}", lesson_file.display()))?,
         );
     }
-    for (name, protocol) in own::CHALLENGES {
-        site.write_editor_page(name, protocol)?;
+    for (name, protocol_path) in own::CHALLENGES {
+        site.write_editor_page(name, protocol_path)?;
     }
-    site.write_index(&lessons)?;
+    site.write_index(&lesson_cards)?;
     while let Some(file) = site.pending.pop() {
         site.write_file(&file)
             .with_context(|| format!("{}", file.display()))?;
@@ -157,9 +157,9 @@ impl Site<'_> {
             },
         )?;
         let links = self.common_links(file);
-        let link = |lesson_index: Option<usize>, class: &str| {
+        let lesson_link = |lesson_index: Option<usize>, class: &str| {
             html! {
-                @if let Some(next) = lesson_index.and_then(|lesson_index| LESSONS.get(lesson_index)) { a class=(class) href={ "../" (next.name) "/index.html" } { (next.name) } }
+                @if let Some(target) = lesson_index.and_then(|lesson_index| LESSONS.get(lesson_index)) { a class=(class) href={ "../" (target.name) "/index.html" } { (target.name) } }
             }
         };
         let page = Page {
@@ -168,11 +168,11 @@ impl Site<'_> {
             root: "../../",
             nav: html! {
                 b { (name) }
-                @if own::CHALLENGES.iter().any(|(task, _)| *task == name) { a href="own.html" { "write your own" } }
+                @if own::CHALLENGES.iter().any(|(challenge, _)| *challenge == name) { a href="own.html" { "write your own" } }
                 a href=(links.glossary) { "glossary" }
                 span.others {
                     @if lesson_index == 0 { a.before href=(links.basics) { "lesson 0" } }
-                    (link(lesson_index.checked_sub(1), "before")) (link(Some(lesson_index + 1), "after"))
+                    (lesson_link(lesson_index.checked_sub(1), "before")) (lesson_link(Some(lesson_index + 1), "after"))
                 }
             },
             content: html! { (PreEscaped(&rendered.html)) },
@@ -186,14 +186,14 @@ impl Site<'_> {
         })
     }
 
-    /// Writes the editor page for the challenge `name`. `protocol` is the path of the challenge's protocol description.
-    fn write_editor_page(&mut self, name: &str, protocol: &str) -> Result<()> {
+    /// Writes the editor page for the challenge `name`. `protocol_path` locates the description of its protocol.
+    fn write_editor_page(&mut self, name: &str, protocol_path: &str) -> Result<()> {
         let repository = self.repository.clone();
         let folder = Path::new("challenges").join(name);
         let page = folder.join("own.html");
-        let sections = own::read_protocol(&repository, protocol)?;
+        let sections = own::read_protocol(&repository, protocol_path)?;
         let [protocol, requirements] =
-            sections.map(|text| self.render_markdown(&text, Path::new(protocol), &page));
+            sections.map(|text| self.render_markdown(&text, Path::new(protocol_path), &page));
         let tests = own::official_tests(&repository, name)?;
         let mut tasks = Vec::new();
         for test in &tests {
@@ -225,7 +225,9 @@ impl Site<'_> {
                 )
             })
             .collect();
-        let challenge_index = own::CHALLENGES.iter().position(|(task, _)| *task == name);
+        let challenge_index = own::CHALLENGES
+            .iter()
+            .position(|(challenge, _)| *challenge == name);
         let next = challenge_index.and_then(|index| own::CHALLENGES.get(index + 1));
         let next_page = next.map(|(next, _)| format!("../{next}/own.html"));
         let texts = own::Texts {
@@ -268,14 +270,14 @@ impl Site<'_> {
     }
 
     /// Writes the index page, which lists the lessons.
-    fn write_index(&mut self, lessons: &[Card]) -> Result<()> {
+    fn write_index(&mut self, lesson_cards: &[Card]) -> Result<()> {
         let links = self.common_links(Path::new("index"));
         let page = Page {
             title: "Glomers: distributed systems that run while you read",
             description: TAGLINE,
             root: "",
             nav: html! { a href=(links.glossary) { "glossary" } },
-            content: course::render_index(lessons, &links),
+            content: course::render_index(lesson_cards, &links),
             page_data: Some(LessonSpec::read(&self.repository, "broadcast")?.page_data()),
         };
         self.write_page(Path::new("index.html"), page)
@@ -453,7 +455,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clear_refuses_to_delete_unrelated_files() {
+    fn clear_deletes_files_only_if_the_directory_holds_a_site() {
         let folder = tempfile::tempdir().unwrap();
         let note = folder.path().join("note.txt");
         fs::write(&note, "").unwrap();

@@ -27,7 +27,7 @@ fn is_on_path(program: &str) -> bool {
 
 /// Returns whether Node.js and the book's npm packages are installed. If they are missing, reports the calling test as
 /// skipped.
-fn has_packages() -> bool {
+fn has_npm_packages() -> bool {
     let is_installed = is_on_path("node") && book_dir().join("node_modules").is_dir();
     if !is_installed {
         skipped("the book needs Node.js and `npm ci --prefix book`");
@@ -55,7 +55,7 @@ fn book_site_command(repository: &Path, module: &Path, out: &Path) -> Command {
 #[test]
 #[ignore = "needs npm packages; `make ci` runs it"]
 fn scripts_pass_format_checks_type_checks_and_lints() {
-    if has_packages() {
+    if has_npm_packages() {
         assert_succeeds(Command::new("npm").args(["run", "check"]));
     }
 }
@@ -66,7 +66,7 @@ fn pages_work_in_browsers() {
     if std::env::var_os("EDDY_BROWSER").is_none() && !CHROMIUM_NAMES.into_iter().any(is_on_path) {
         return skipped("pages need chromium on the PATH, or its path in EDDY_BROWSER");
     }
-    if !has_packages() {
+    if !has_npm_packages() {
         return;
     }
     let Some(module) = module::find_or_build() else {
@@ -97,7 +97,7 @@ fn pages_work_in_browsers() {
 #[test]
 #[ignore = "needs WebAssembly; `make ci` runs it"]
 fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {
-    if !has_packages() {
+    if !has_npm_packages() {
         return;
     }
     let Some(module) = module::find_or_build() else {
@@ -106,14 +106,14 @@ fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {
     let repository = tempfile::tempdir().unwrap();
     let root = repository.path();
     symlink(book_dir(), root.join("book")).unwrap();
-    for (challenge, step, expect) in [
+    for (challenge, step, verdict) in [
         ("kafka", "paxos", "valid"),
         ("broadcast", "flood", "invalid"),
     ] {
         let folder = root.join("challenges").join(challenge);
         let lesson_toml = format!(
             "step = [{{ name = '{step}', run = 'calm' }}]
-             run = [{{ name = 'calm', step = '{step}', expect = '{expect}', seconds = 1 }}]"
+             run = [{{ name = 'calm', step = '{step}', expect = '{verdict}', seconds = 1 }}]"
         );
         fs::create_dir_all(&folder).unwrap();
         fs::write(folder.join("lesson.toml"), lesson_toml).unwrap();

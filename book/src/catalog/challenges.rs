@@ -249,8 +249,8 @@ fn orders_steps() -> Vec<Step> {
         Step::with_node_factory(&name, &summary, setting, move || {
             let (disks, files) = (Disks::new(SYNC_TIME), MemoryFiles::new(SYNC_TIME));
             Rc::new(move |cx| {
-                let storage = || Ok((disks.open(cx.id(), &mut cx.rng()), files.of(cx.id())));
-                any_node(strategy.node(cx, storage, &Options::default()))
+                let open_storage = || Ok((disks.open(cx.id(), &mut cx.rng()), files.of(cx.id())));
+                any_node(strategy.node(cx, open_storage, &Options::default()))
             })
         })
     });

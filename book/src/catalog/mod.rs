@@ -22,7 +22,7 @@ pub struct Challenge {
     /// The name of the challenge's directory in `challenges/`.
     pub name: &'static str,
     /// The workload that tests the challenge.
-    #[serde(serialize_with = "workload_name")]
+    #[serde(serialize_with = "serialize_workload_name")]
     pub workload: AnyWorkload,
     /// The requests that clients send.
     pub requests: Vec<RequestSpec>,
@@ -184,7 +184,7 @@ fn variants<S: ValueEnum + Copy + 'static>() -> impl Iterator<Item = (S, String,
     })
 }
 
-fn workload_name<S: serde::Serializer>(
+fn serialize_workload_name<S: serde::Serializer>(
     workload: &AnyWorkload,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {

@@ -66,7 +66,7 @@ pub(super) fn suggest_replacement(
     ))
 }
 
-/// Searches for an attack with one seed, and shrinks it. Returns `None` if the seed yields no suitable attack.
+/// Simulates one seed, and shrinks the attack that it finds. Returns `None` if the seed yields no suitable attack.
 ///
 /// A suitable attack overwrites a committed entry. It must also produce the expected verdict for each *step* (node
 /// implementation) that the lesson tests with it.
@@ -101,7 +101,8 @@ fn find_attack(
         }
     }
     let attacked_run = simulate(&lesson_run.step, &reduction)?;
-    let size = attacked_run.operations() + adversary_moves(attacked_run.history()).len();
+    let operation_count = attacked_run.operations();
+    let size = operation_count + adversary_moves(attacked_run.history()).len();
     Ok(Some(Attack {
         seed,
         reduction,

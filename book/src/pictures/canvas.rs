@@ -57,8 +57,8 @@ impl Canvas {
 
     /// Returns the point on `lane` at the given time.
     pub fn point_on_lane(&self, lane: usize, time_us: i64) -> OnLane {
-        let along = self.x(time_us);
-        OnLane { lane, along }
+        let x = self.x(time_us);
+        OnLane { lane, along: x }
     }
 
     /// Draws labeled ticks on the time axis. The ticks are at least 10 ms apart, and further apart in a picture that
@@ -91,21 +91,21 @@ impl Canvas {
         self.svg.text("small", (16.0, y + 19.0), note);
     }
 
-    /// Draws a lost message. Its line stops short of lane `to`, and ends in a cross if `is_crossed` is set. Returns the
-    /// position of the line's end.
+    /// Draws a lost message. Its line stops short of `target_lane`. Returns the position of the line's end.
     pub fn draw_lost_message(
         &mut self,
         class: &str,
         source: OnLane,
-        to: usize,
-        is_crossed: bool,
+        target_lane: usize,
+        ends_in_cross: bool,
     ) -> (f64, f64) {
+        // The line aims at a point 75 pixels to the right on the target lane, and covers 40% of the way.
         let destination = OnLane {
-            lane: to,
+            lane: target_lane,
             along: source.along + 75.0,
         };
         let end = LANES.lost_message(&mut self.svg, class, [source, destination], 0.4);
-        if is_crossed {
+        if ends_in_cross {
             space_time::cross(&mut self.svg, end);
         }
         end

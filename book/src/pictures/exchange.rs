@@ -225,12 +225,12 @@ impl Drawing<'_> {
     /// lane it goes below, where there are no arrows.
     fn label_position(&self, lane: usize, x: f64) -> (f64, f64) {
         let is_last = lane + 1 == self.lane_indexes.len();
-        let distance = if is_last {
+        let y_offset = if is_last {
             HALF_BAR_HEIGHT + 12.0
         } else {
             -HALF_BAR_HEIGHT - 8.0
         };
-        (x - 6.0, LANES.across(lane) + distance)
+        (x - 6.0, LANES.across(lane) + y_offset)
     }
 
     /// Draws a bar for each interval during which a fault affects a node. Partitions are drawn separately.
@@ -265,12 +265,12 @@ impl Drawing<'_> {
         };
         let faults = fault_intervals(run.history());
         // Collect a tuple `(node, fault name, start, end)` for each fault and each affected node.
-        let outages = faults.iter().flat_map(|fault| {
+        let node_faults = faults.iter().flat_map(|fault| {
             let [start_us, end_us] = [fault.from, fault.to].map(|time| time.as_micros() as i64);
             let nodes = fault.nodes.iter();
             nodes.map(move |node| (node.as_str(), &*fault.name, start_us, end_us))
         });
-        let outages: Vec<(&str, &str, i64, i64)> = outages.collect();
+        let node_faults: Vec<(&str, &str, i64, i64)> = node_faults.collect();
         let lanes: Vec<(&str, usize)> = self
             .lane_indexes
             .iter()
@@ -290,7 +290,9 @@ impl Drawing<'_> {
             // Each change holds a time and the bar's label from that time on. A label of `None` means that there is no
             // bar.
             let mut changes: Vec<(i64, Option<String>)> = reports.collect();
-            for &(_, fault, start_us, end_us) in outages.iter().filter(|(node, ..)| *node == name) {
+            for &(_, fault, start_us, end_us) in
+                node_faults.iter().filter(|(node, ..)| *node == name)
+            {
                 let previous_change = changes.iter().rfind(|(time_us, _)| *time_us <= start_us);
                 let previous_text = previous_change.and_then(|(_, text)| text.clone());
                 // A kill or a pause ends the bar. The bar continues after a pause, because a paused node keeps its

@@ -68,16 +68,16 @@ fn is_in_impl(lines: &[&str], owner: &str) -> bool {
 /// Returns the line range of the item declared on line `start`, including its doc comment and attributes.
 fn item_line_range(lines: &[&str], start: usize) -> Option<Range<usize>> {
     let outer_indentation = indentation(lines[start]);
-    let preamble_length = lines[..start]
+    let doc_and_attribute_line_count = lines[..start]
         .iter()
         .rev()
         .map(|line| line.trim_start())
         .take_while(|line| line.starts_with("///") || line.starts_with("#["))
         .count();
-    let length = lines[start..]
+    let last_line_offset = lines[start..]
         .iter()
         .position(|line| indentation(line) == outer_indentation && line.ends_with(['}', ';']))?;
-    Some(start - preamble_length..start + length + 1)
+    Some(start - doc_and_attribute_line_count..start + last_line_offset + 1)
 }
 
 #[cfg(test)]

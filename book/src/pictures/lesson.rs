@@ -172,8 +172,8 @@ impl Lesson {
         for command in blocks::commands(&self.readme) {
             find_report(command)?;
         }
-        self.readme = blocks::rewrite(&self.readme, |info, content| {
-            let words: Vec<&str> = info.split_whitespace().collect();
+        self.readme = blocks::rewrite(&self.readme, |fence_label, content| {
+            let words: Vec<&str> = fence_label.split_whitespace().collect();
             match words[..] {
                 ["rust", file, ref names @ ..] => {
                     extract_items(&folder.join(file), names).map(Some)

@@ -97,16 +97,16 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
     let x = |line: &str, offset: usize| LEFT + CHAR_WIDTH * line[..offset].chars().count() as f64;
     let [request_y, reply_y] = BASELINES;
     for request_range in &request_ranges {
-        let is_same = |reply_range: &&Range<usize>| {
+        let has_same_text = |reply_range: &&Range<usize>| {
             lines[1][(*reply_range).clone()] == lines[0][request_range.clone()]
         };
-        for reply_range in reply_ranges.iter().filter(is_same) {
-            let ends = [
+        for reply_range in reply_ranges.iter().filter(has_same_text) {
+            let occurrences = [
                 (&lines[0], request_range, request_y),
                 (&lines[1], reply_range, reply_y),
             ];
-            let [top, bottom] = ends.map(|(line, value, baseline)| {
-                let (left, right) = (x(line, value.start), x(line, value.end));
+            let [top_x, bottom_x] = occurrences.map(|(line, range, baseline)| {
+                let (left, right) = (x(line, range.start), x(line, range.end));
                 let position = (left - 3.0, baseline - 18.0);
                 draw_rect(
                     &mut svg,
@@ -118,8 +118,8 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
             });
             svg.line(
                 CONNECTOR_CLASS,
-                (top, request_y + 8.0),
-                (bottom, reply_y - 18.0),
+                (top_x, request_y + 8.0),
+                (bottom_x, reply_y - 18.0),
             );
         }
     }

@@ -41,7 +41,7 @@ const BOTTOM_MARGIN: f64 = 44.0;
 const MIN_ENTRY_SIZE: (f64, f64) = (56.0, 32.0);
 const ENTRY_GAP: f64 = 6.0;
 /// The width of an entry's box per character of text. This includes some padding.
-const CHAR_WIDTH: f64 = 12.0;
+const ENTRY_WIDTH_PER_CHAR: f64 = 12.0;
 
 /// The picture's specification in `lesson.toml`.
 #[derive(Deserialize)]
@@ -120,7 +120,7 @@ impl Logs {
         let max_text_len = entries.iter().map(|(_, entry)| entry.text().len()).max();
         let width = MIN_ENTRY_SIZE
             .0
-            .max(CHAR_WIDTH * max_text_len.unwrap_or(0) as f64);
+            .max(ENTRY_WIDTH_PER_CHAR * max_text_len.unwrap_or(0) as f64);
         let max_visible = (available_width / (width + ENTRY_GAP)) as usize;
         let hidden_count = match self.from_index {
             Some(_) => 0,
@@ -137,11 +137,15 @@ impl Logs {
                 (UNCOMMITTED_CLASS, "middle")
             };
             let left = x + (width + ENTRY_GAP) * position as f64;
-            let middle = left + width / 2.0;
+            let center_x = left + width / 2.0;
             draw_rect(svg, box_class, (left, y + 18.0), (width, MIN_ENTRY_SIZE.1));
-            svg.text(text_class, (middle, y + 40.0), &entry.text());
+            svg.text(text_class, (center_x, y + 40.0), &entry.text());
             if let Some(term) = self.from_index.and(entry.term()) {
-                svg.text("small middle", (middle, y + 67.0), &format!("term {term}"));
+                svg.text(
+                    "small middle",
+                    (center_x, y + 67.0),
+                    &format!("term {term}"),
+                );
             }
         }
     }
@@ -149,7 +153,7 @@ impl Logs {
 
 /// Draws the legend for committed and uncommitted entries.
 fn draw_legend(svg: &mut Svg, y: f64) {
-    let entries = [
+    let legend_items = [
         (UNCOMMITTED_CLASS, NAME_COLUMN_WIDTH, "log entry"),
         (
             COMMITTED_CLASS,
@@ -157,7 +161,7 @@ fn draw_legend(svg: &mut Svg, y: f64) {
             "the node knows that it is committed",
         ),
     ];
-    for (class, x, text) in entries {
+    for (class, x, text) in legend_items {
         draw_rect(svg, class, (x, y - 12.0), (26.0, 14.0));
         svg.text("small", (x + 34.0, y), text);
     }

@@ -47,12 +47,12 @@ pub(super) fn update_sentence(
     let number_ranges =
         number_ranges.ok_or_else(|| format!("the README does not contain \"{template}\""))?;
     let mut updated_text = String::with_capacity(text.len());
-    let mut copied_end = 0;
+    let mut copied_up_to = 0;
     for (range, name) in number_ranges.into_iter().zip(names) {
         let is_approximate = name.starts_with('~');
         let name = name.trim_start_matches('~');
         let entry = metrics.iter().find(|(metric_name, _)| metric_name == name);
-        let (_, metric) = entry.ok_or_else(|| {
+        let (_, value) = entry.ok_or_else(|| {
             let available: Vec<&str> = metrics
                 .iter()
                 .map(|(metric_name, _)| &**metric_name)
@@ -62,15 +62,15 @@ pub(super) fn update_sentence(
                 available.join(", ")
             )
         })?;
-        updated_text.push_str(&text[copied_end..range.start]);
+        updated_text.push_str(&text[copied_up_to..range.start]);
         if is_approximate {
-            updated_text.push_str(&format!("{metric:.1}"));
+            updated_text.push_str(&format!("{value:.1}"));
         } else {
-            updated_text.push_str(&format_rounded(*metric));
+            updated_text.push_str(&format_rounded(*value));
         }
-        copied_end = range.end;
+        copied_up_to = range.end;
     }
-    updated_text.push_str(&text[copied_end..]);
+    updated_text.push_str(&text[copied_up_to..]);
     Ok(updated_text)
 }
 
@@ -145,9 +145,9 @@ mod tests {
     fn metrics_in_a_sentence_are_replaced_across_line_breaks() {
         let metrics = [("lost".to_owned(), 12.0), ("msgs/op".to_owned(), 54.258)];
         let text = "It loses 7 of\n84 values, and costs 9.99 messages.";
-        let sentence = "loses {lost} of 84 values, and costs {msgs/op} messages";
+        let template = "loses {lost} of 84 values, and costs {msgs/op} messages";
         assert_eq!(
-            update_sentence(text, sentence, &metrics).unwrap(),
+            update_sentence(text, template, &metrics).unwrap(),
             "It loses 12 of\n84 values, and costs 54.3 messages."
         );
         let approximate_text = update_sentence(

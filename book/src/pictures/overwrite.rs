@@ -85,12 +85,12 @@ impl Overwrite {
                 .iter()
                 .find(|report| report.state.entry(index) == Some(entry))
         };
-        let position = reports
+        let commit_position = reports
             .iter()
             .position(|report| report.state.is_committed(index))?;
-        let commit_report = &reports[position];
+        let commit_report = &reports[commit_position];
         let entry = commit_report.state.entry(index)?;
-        let (replace_report, conflicting_entry) = reports[position..]
+        let (replace_report, conflicting_entry) = reports[commit_position..]
             .iter()
             .filter(|report| report.node == commit_report.node)
             .filter_map(|report| Some((report, report.state.entry(index)?)))
@@ -178,7 +178,7 @@ impl Stage {
 fn triggering_write<'a>(run: &'a Run, append_report: &StateReport<'_>) -> Option<&'a Operation> {
     run.history()
         .iter()
-        .filter(|entry| entry.is_client() && entry.kind == Kind::Invoke)
+        .filter(|operation| operation.is_client() && operation.kind == Kind::Invoke)
         .rfind(|invocation| invocation.time.as_micros() as i64 <= append_report.at_us)
         .filter(|invocation| invocation.f == "write")
 }

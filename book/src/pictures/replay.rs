@@ -56,8 +56,9 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
     // If no run has this name, the name may be an alias of a step. In that case, use the run that is named after that
     // step.
     let lesson_run = spec.run(name).or_else(|lookup_error| {
-        let step = catalog::challenge(&challenge)?.take_step(Some(name));
-        step.and_then(|step| spec.run(&step.name))
+        let aliased_step = catalog::challenge(&challenge)?.take_step(Some(name));
+        aliased_step
+            .and_then(|step| spec.run(&step.name))
             .or(Err(lookup_error))
     })?;
     let step = step.unwrap_or(&lesson_run.step);
@@ -93,16 +94,16 @@ impl Report {
 
         let mut conclusion = adversary_section(run);
         conclusion.push(format!("Verdict: {}", run.verdict().name()));
-        if let Some(anomaly) = Explanation::of(run.results(), run.history(), Some(&table)) {
-            conclusion.push(wrap_line(&anomaly.headline(), 0));
+        if let Some(explanation) = Explanation::of(run.results(), run.history(), Some(&table)) {
+            conclusion.push(wrap_line(&explanation.headline(), 0));
             conclusion.extend(
-                anomaly
+                explanation
                     .lines()
                     .iter()
                     .map(|line| wrap_line(line, TIME_WIDTH)),
             );
-        } else if let Some(explanation) = run.results().explanation() {
-            conclusion.extend(explanation.lines().map(|line| wrap_line(line, 2)));
+        } else if let Some(text) = run.results().explanation() {
+            conclusion.extend(text.lines().map(|line| wrap_line(line, 2)));
         }
         Report {
             details: details.join("\n"),

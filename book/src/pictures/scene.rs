@@ -110,11 +110,11 @@ impl Scene {
     ) {
         // Collect the sender, receiver and ID of each message that carries the value, in order to recognize the replies
         // to these messages.
-        let value_message_ids = rows_with_value.iter().map(|&row| {
+        let messages_with_value = rows_with_value.iter().map(|&row| {
             let row = &table.rows[row];
             (row.src, row.dest, MessageIds::parse(table, row).msg_id)
         });
-        let value_message_ids: Vec<_> = value_message_ids
+        let messages_with_value: Vec<_> = messages_with_value
             .filter(|(_, _, id)| id.is_some())
             .collect();
         for (row_index, row) in table.rows.iter().enumerate() {
@@ -128,10 +128,11 @@ impl Scene {
             if sent_at > *self.span.end() || received_at.unwrap_or(sent_at) < *self.span.start() {
                 continue;
             }
-            let request_key = || (row.dest, row.src, MessageIds::parse(table, row).in_reply_to);
+            let answered_message =
+                || (row.dest, row.src, MessageIds::parse(table, row).in_reply_to);
             let role = if rows_with_value.binary_search(&row_index).is_ok() {
                 Role::CarriesValue
-            } else if value_message_ids.contains(&request_key()) {
+            } else if messages_with_value.contains(&answered_message()) {
                 Role::Acknowledgement
             } else {
                 Role::Other

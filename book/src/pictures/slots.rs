@@ -118,10 +118,10 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slot_count: usize, jobs: &[Job]) {
     let slot_height = SLOTS_HEIGHT / slot_count as f64;
     let top = |slot: usize| y + slot_height * slot as f64;
     for slot in 0..slot_count {
-        let to = (RIGHT, top(slot) + slot_height - 2.0);
+        let bottom_right = (RIGHT, top(slot) + slot_height - 2.0);
         canvas
             .svg
-            .rounded_rect(SLOT_CLASS, (LEFT, top(slot)), to, 2.0);
+            .rounded_rect(SLOT_CLASS, (LEFT, top(slot)), bottom_right, 2.0);
     }
     let mut free_at = vec![i64::MIN; slot_count];
     for job in jobs {
@@ -129,10 +129,10 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slot_count: usize, jobs: &[Job]) {
         let slot = slot.expect("a worker has a slot");
         free_at[slot] = job.end_us;
         if let Some((from, to)) = visible_x_range(canvas, job.start_us, job.end_us) {
-            let to = (to - 1.5, top(slot) + slot_height - 2.0);
+            let bottom_right = (to - 1.5, top(slot) + slot_height - 2.0);
             canvas
                 .svg
-                .rounded_rect(RUNNING_JOB_CLASS, (from, top(slot)), to, 2.0);
+                .rounded_rect(RUNNING_JOB_CLASS, (from, top(slot)), bottom_right, 2.0);
         }
     }
 }

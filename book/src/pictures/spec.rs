@@ -137,8 +137,8 @@ pub(super) struct ValueSelector {
 
 impl Spec {
     /// Reads the `lesson.toml` in a challenge's directory.
-    pub fn read(folder: &Path) -> Result<Spec, String> {
-        let path = folder.join("lesson.toml");
+    pub fn read(directory: &Path) -> Result<Spec, String> {
+        let path = directory.join("lesson.toml");
         let with_path = |problem: String| format!("{}: {problem}", path.display());
         let text = fs::read_to_string(&path).map_err(|error| with_path(error.to_string()))?;
         toml::from_str(&text).map_err(|error| with_path(error.to_string()))

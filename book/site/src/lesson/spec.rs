@@ -170,13 +170,13 @@ impl LessonSpec {
                 run.name()
             );
             for step in run.fixed_by.iter().chain([&run.step]) {
-                spec.step(step)
+                spec.find_step(step)
                     .with_context(|| format!("run {}", run.name()))?;
             }
         }
         for step in &spec.steps {
             let run = spec
-                .run(&step.run)
+                .find_run(&step.run)
                 .with_context(|| format!("step {}", step.name))?;
             ensure!(
                 run.expected_verdict(&step.name).is_some(),
@@ -211,7 +211,7 @@ impl LessonSpec {
             .iter()
             .find(|step| step.heading.as_deref() == Some(heading))?;
         Some(
-            self.run(&step.run)
+            self.find_run(&step.run)
                 .ok()?
                 .button(&step.name, "Run this step"),
         )
@@ -251,7 +251,7 @@ impl LessonSpec {
                 self.challenge
             ),
         };
-        let run = self.run(run)?;
+        let run = self.find_run(run)?;
         let noun = if starts_sentence {
             "Scenario"
         } else {
@@ -260,7 +260,7 @@ impl LessonSpec {
         let label = format!("{noun} “{}”", run.name());
         let (step, label) = match step {
             Some(step) => (
-                &self.step(step)?.name,
+                &self.find_step(step)?.name,
                 format!("{label} with step “{step}”"),
             ),
             None => (&run.step, label),
@@ -268,12 +268,12 @@ impl LessonSpec {
         Ok(Some(Command { run, step, label }))
     }
 
-    fn run(&self, name: &str) -> Result<&Run> {
+    fn find_run(&self, name: &str) -> Result<&Run> {
         let run = self.runs.iter().find(|run| run.name() == name);
         run.with_context(|| format!("lesson.toml has no [[run]] named {name}"))
     }
 
-    fn step(&self, name: &str) -> Result<&Step> {
+    fn find_step(&self, name: &str) -> Result<&Step> {
         let step = self.steps.iter().find(|step| step.name == name);
         step.with_context(|| format!("lesson.toml has no [[step]] named {name}"))
     }

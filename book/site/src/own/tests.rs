@@ -162,7 +162,7 @@ fn write_program(folder: &Path, name: &str) -> Option<PathBuf> {
 }
 
 #[test]
-fn downloaded_programs_pass_as_real_processes() {
+fn downloaded_programs_pass_when_run_outside_the_simulator() {
     let folder = tempfile::tempdir().unwrap();
     let run = |name: &str, test: eddy_bench::Test| {
         let Some(program) = write_program(folder.path(), name) else {

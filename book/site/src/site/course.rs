@@ -20,7 +20,7 @@ enum Part {
     Maelstrom,
     /// A companion to the preceding lesson. A companion has no number and no card of its own on the index page.
     /// Instead, the card of the preceding lesson has a link to the companion.
-    FurtherReading,
+    Companion,
     /// A lesson on a workload that only Eddy, this project's test harness, provides.
     Eddy,
 }
@@ -47,7 +47,7 @@ pub const LESSONS: [LessonEntry; 14] = [
     entry("g-set", Part::Maelstrom),
     entry("pn-counter", Part::Maelstrom),
     entry("lin-kv", Part::Maelstrom),
-    entry("raft", Part::FurtherReading),
+    entry("raft", Part::Companion),
     entry("txn-list-append", Part::Maelstrom),
     entry("leader-election", Part::Eddy),
     entry("orders", Part::Eddy),
@@ -110,7 +110,7 @@ pub fn render_index(cards: &[Card], links: &Links) -> Markup {
 /// Renders the card of each lesson whose `Part` satisfies `is_shown`. Lessons are numbered across the whole course, so
 /// the list does not always start at 1.
 fn lesson_list(cards: &[Card], is_shown: impl Fn(Part) -> bool) -> Markup {
-    let is_companion = |card: &&Card| card.entry.part == Part::FurtherReading;
+    let is_companion = |card: &&Card| card.entry.part == Part::Companion;
     let numbered_cards = cards
         .iter()
         .enumerate()
