@@ -145,13 +145,13 @@ fn count_scalars(value: &Value) -> u64 {
 /// Measures each kind of history in `names`, or all kinds if `names` is empty. Returns whether all measurements stay
 /// within `MAX_SLOPE` and `MAX_MEMORY_MIB`.
 ///
-/// `sizes` lists the history sizes in operations, in ascending order. Each size is measured `rounds` times, and the
-/// median is reported.
+/// `sizes` lists the history sizes in operations, in ascending order. Each size is measured `repetitions` times, and
+/// the median is reported.
 ///
 /// # Errors
 ///
 /// Returns an error if a name is unknown, or a child process fails.
-pub fn measure(names: &[String], sizes: &[usize], rounds: u32) -> Result<bool> {
+pub fn measure(names: &[String], sizes: &[usize], repetitions: u32) -> Result<bool> {
     for name in names {
         ensure!(
             HistoryKind::from_name(name).is_some(),
@@ -166,7 +166,7 @@ pub fn measure(names: &[String], sizes: &[usize], rounds: u32) -> Result<bool> {
     let mut all_targets_met = true;
     for kind in &HISTORY_KINDS {
         if names.is_empty() || names.iter().any(|name| name == kind.name) {
-            all_targets_met &= measure_kind(kind, sizes, rounds)?;
+            all_targets_met &= measure_kind(kind, sizes, repetitions)?;
         }
     }
     println!(
@@ -176,7 +176,7 @@ pub fn measure(names: &[String], sizes: &[usize], rounds: u32) -> Result<bool> {
 }
 
 /// Prints one table row per size. Returns whether all sizes stay within the slope and memory limits.
-fn measure_kind(kind: &HistoryKind, sizes: &[usize], rounds: u32) -> Result<bool> {
+fn measure_kind(kind: &HistoryKind, sizes: &[usize], repetitions: u32) -> Result<bool> {
     let mut all_targets_met = true;
     // The size of the previous history, and the CPU time of its check in seconds.
     let mut previous: Option<(usize, f64)> = None;
@@ -185,7 +185,7 @@ fn measure_kind(kind: &HistoryKind, sizes: &[usize], rounds: u32) -> Result<bool
             kind: kind.name.to_owned(),
             operations,
         };
-        let costs: Vec<Cost> = (0..rounds)
+        let costs: Vec<Cost> = (0..repetitions)
             .map(|_| job.run_in_child())
             .collect::<Result<_>>()?;
         let median_of =

@@ -56,7 +56,7 @@ fn time_calls(concurrency: u64) -> anyhow::Result<Duration> {
             inbox.send(init.to_string().into_bytes())?;
         }
         let (time_sender, time_receiver) = oneshot::channel();
-        let call_job = RefCell::new(Some((concurrency, time_sender)));
+        let calls_to_make = RefCell::new(Some((concurrency, time_sender)));
         let link = |inbound, to_peer| Link {
             inbound,
             outbound: Box::new(ChannelWriter(to_peer)),
@@ -69,7 +69,7 @@ fn time_calls(concurrency: u64) -> anyhow::Result<Duration> {
         let (caller, callee) = (link(caller_inbox, to_callee), link(callee_inbox, to_caller));
         let mut nodes = JoinSet::new();
         nodes.spawn_local(glomers::serve(callee, seams(), |_| Adder::default()));
-        nodes.spawn_local(glomers::serve(caller, seams(), |_| Adder { call_job }));
+        nodes.spawn_local(glomers::serve(caller, seams(), |_| Adder { calls_to_make }));
         time_receiver.await.context("a call failed")
     })
 }
@@ -89,11 +89,11 @@ impl Write for ChannelWriter {
     }
 }
 
-/// A node that serves `add` requests. If `call_job` is set, the node also sends `add` requests to `n2`.
+/// A node that serves `add` requests. If `calls_to_make` is set, the node also sends `add` requests to `n2`.
 #[derive(Default)]
 struct Adder {
     /// The number of tasks that make calls, and the channel on which the node reports the CPU time of those calls.
-    call_job: RefCell<Option<(u64, oneshot::Sender<Duration>)>>,
+    calls_to_make: RefCell<Option<(u64, oneshot::Sender<Duration>)>>,
 }
 
 #[derive(Deserialize)]
@@ -124,15 +124,15 @@ impl Node for Adder {
     }
 
     async fn background(&self, cx: &Context) {
-        let Some((concurrency, time_sender)) = self.call_job.take() else {
+        let Some((concurrency, time_sender)) = self.calls_to_make.take() else {
             return;
         };
         let start = cpu_time();
-        let mut callers = JoinSet::new();
+        let mut tasks = JoinSet::new();
         for _ in 0..concurrency {
-            callers.spawn_local(call_repeatedly(cx.clone(), CALLS_PER_ROUND / concurrency));
+            tasks.spawn_local(call_repeatedly(cx.clone(), CALLS_PER_ROUND / concurrency));
         }
-        while let Some(outcome) = callers.join_next().await {
+        while let Some(outcome) = tasks.join_next().await {
             if !matches!(outcome, Ok(Ok(()))) {
                 return;
             }

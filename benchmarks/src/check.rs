@@ -156,33 +156,33 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
     for seed in 1..=rounds {
         let seed = seed.to_string();
         let history_arguments = row.history_spec.split(' ').chain([&*seed]);
-        let line = match checker {
+        let output = match checker {
             "eddy" => {
                 let (path, model) = (
                     file.to_str()
                         .context("the path of the temporary directory is not UTF-8")?,
                     row.model(),
                 );
-                let write_result = run_judges(
+                let write_result = run_judges_program(
                     ["write", path].into_iter().chain(history_arguments),
                     row.timeout,
                 );
-                let line = write_result.and_then(|_| {
-                    run_judges(["eddy", "file", path, model].into_iter(), row.timeout)
+                let output = write_result.and_then(|_| {
+                    run_judges_program(["eddy", "file", path, model].into_iter(), row.timeout)
                 });
                 std::fs::remove_file(&file).context("the history was not written")?;
-                line?
+                output?
             }
-            other_checker => run_judges(
+            other_checker => run_judges_program(
                 [other_checker].into_iter().chain(history_arguments),
                 row.timeout,
             )?,
         };
-        let Some(line) = line else {
+        let Some(output) = output else {
             return Ok(None);
         };
-        let [verdict, time, memory] = line.split_whitespace().collect::<Vec<_>>()[..] else {
-            anyhow::bail!("{checker} printed {line:?}");
+        let [verdict, time, memory] = output.split_whitespace().collect::<Vec<_>>()[..] else {
+            anyhow::bail!("{checker} printed {output:?}");
         };
         let expected = if row.is_valid { "valid" } else { "invalid" };
         if verdict != expected {
@@ -200,7 +200,7 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
 }
 
 /// Runs the `judges` program and returns its output, or `None` if it times out or prints nothing.
-fn run_judges<'a>(
+fn run_judges_program<'a>(
     arguments: impl Iterator<Item = &'a str>,
     timeout: Duration,
 ) -> Result<Option<String>> {

@@ -128,13 +128,13 @@ fn time_requests(node: &EchoNode, input: &[u8], request_count: usize) -> Result<
 
     let mut output = Vec::with_capacity(input.len() + input.len() / 4);
     let start = Instant::now();
-    let write_result = thread::scope(|scope| {
+    let io_result = thread::scope(|scope| {
         let writer = scope.spawn(move || stdin.write_all(input));
         read_lines(&mut stdout, &mut output, request_count)?;
         writer.join().expect("writing does not panic")
     });
     let time = start.elapsed();
-    write_result?;
+    io_result?;
     ensure!(child.wait()?.success(), "the node exited with an error");
     verify_replies(&output, request_count, node.must_keep_order)?;
     Ok(time)

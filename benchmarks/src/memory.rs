@@ -78,8 +78,8 @@ impl IsolatedMetric {
         let output = command.output().context("restarting this program")?;
         let stderr = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "{}: {stderr}", self.name());
-        let metric = String::from_utf8(output.stdout)?;
-        metric
+        let stdout = String::from_utf8(output.stdout)?;
+        stdout
             .trim()
             .parse()
             .context("parsing the output of the child process")
@@ -152,10 +152,10 @@ fn bytes_per_pending_call() -> Result<f64> {
         .enable_time()
         .build_local(Default::default())?;
     runtime.block_on(async {
-        let (inbox, inbound) = mpsc::unbounded_channel();
+        let (inbound_sender, inbound) = mpsc::unbounded_channel();
         let body = json!({"type": "init", "node_id": "n1", "node_ids": ["n1", "n2"]});
         let init = json!({"src": "c0", "dest": "n1", "body": body});
-        inbox.send(init.to_string().into_bytes())?;
+        inbound_sender.send(init.to_string().into_bytes())?;
         let link = Link {
             inbound,
             outbound: Box::new(io::sink()),
@@ -199,12 +199,12 @@ impl Node for Caller {
     async fn background(&self, cx: &Context) {
         let rss_before = proc_status_bytes("VmRSS");
         for n in 0..PENDING_CALLS {
-            let caller = cx.clone();
+            let task_cx = cx.clone();
             cx.spawn(async move {
                 let request = json!({"type": "question"});
                 let hour = Duration::from_secs(3600);
-                let reply = caller.call_within::<Value>(hour, "n2", &request).await;
-                caller.log(&format!("unexpected reply: {reply:?}"));
+                let reply = task_cx.call_within::<Value>(hour, "n2", &request).await;
+                task_cx.log(&format!("unexpected reply: {reply:?}"));
             });
             if n % 1000 == 0 {
                 // Yield so that the node can write out the queued requests. Otherwise its output buffer would count

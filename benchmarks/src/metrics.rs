@@ -43,7 +43,7 @@ impl Table {
         label: &str,
         unit: &str,
         value: f64,
-        range: Option<(f64, f64)>,
+        min_and_max: Option<(f64, f64)>,
         target: Target,
     ) {
         let (is_met, target) = match target {
@@ -57,7 +57,7 @@ impl Table {
             (false, false) => " MISSED",
         };
         self.missed_count += usize::from(!is_met);
-        let (min, max) = range.map_or_else(Default::default, |(min, max)| {
+        let (min, max) = min_and_max.map_or_else(Default::default, |(min, max)| {
             (format_number(min), format_number(max))
         });
         println!(
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_grouped_or_rounded() {
+    fn numbers_are_rounded_and_get_thousands_separators() {
         for (x, text) in [
             (0.0, "0"),
             (0.6, "0.6"),

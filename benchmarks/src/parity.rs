@@ -19,10 +19,10 @@ use crate::program_path;
 /// # Errors
 ///
 /// Returns an error if the `broadcast` binary is missing, or if a run is not valid.
-pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+pub fn measure(table: &mut Table, seed_count: u32) -> Result<()> {
     for (name, variant) in [("tree", Variant::Tree), ("rounds", Variant::Rounds)] {
         let mut differences = Vec::new();
-        for seed in 0..u64::from(rounds) {
+        for seed in 0..u64::from(seed_count) {
             let real_time_test =
                 broadcast_test(seed).command(program_path("broadcast")?, ["--strategy", name]);
             let simulated_test =

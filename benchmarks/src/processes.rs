@@ -99,14 +99,14 @@ enum MessageLogging {
 /// Runs a workload at a rate above the capacity of the nodes. Does not check the history or write a report.
 fn run_at_saturation(
     workload: AnyWorkload,
-    node: &str,
+    program_name: &str,
     node_count: usize,
     seed: u32,
     logging: MessageLogging,
 ) -> Result<Outcome> {
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let nodes: Vec<String> = (0..node_count).map(|node| format!("n{node}")).collect();
-    let command = internal::Command::new(&program_path(node)?, Vec::new())?;
+    let command = internal::Command::new(&program_path(program_name)?, Vec::new())?;
     let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
     let mut settings = Settings {
         rate: SATURATING_RATE,

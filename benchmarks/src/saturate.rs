@@ -28,14 +28,14 @@ const SATURATING_RATE: f64 = 1e6;
 const KEYS: u64 = 100;
 
 /// Measures the named programs, or both lin-kv and kafka if `names` is empty, and prints one table per program. A table
-/// has one row per entry of `clients`, and each row shows the medians of `rounds` runs.
+/// has one row per entry of `client_counts`, and each row shows the medians of `rounds` runs.
 ///
 /// Clients run in a closed loop: each client waits for a response before sending its next request.
 ///
 /// # Errors
 ///
 /// Returns an error if a name is unknown, a program is missing, or a run fails.
-pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
+pub fn measure(names: &[String], client_counts: &[usize], rounds: u32) -> Result<()> {
     let programs: [(&str, usize, AnyWorkload); 2] = [
         ("lin-kv", 5, Arc::new(MainPhaseOnly(Arc::new(LinKv)))),
         ("kafka", 3, Arc::new(MainPhaseOnly(Arc::new(Kafka)))),
@@ -55,7 +55,7 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
             "| clients | operations/s | p50 | p99 | nodes, cores | eddy, cores | other programs, cores | disk busy | syncs per operation |"
         );
         println!("|---|---|---|---|---|---|---|---|---|");
-        for &clients in clients {
+        for &clients in client_counts {
             let runs =
                 (0..rounds).map(|round| measure_run(&workload, name, node_count, clients, round));
             let runs: Vec<Metrics> = runs.collect::<Result<_>>()?;
@@ -63,7 +63,7 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
                 |metric: fn(&Metrics) -> f64| median(&runs.iter().map(metric).collect::<Vec<_>>());
             println!(
                 "| {clients} | {:.0} | {:.1} ms | {:.1} ms | {:.2} | {:.2} | {:.2} | {:.0} % | {:.3} |",
-                median_of(|run| run.rate),
+                median_of(|run| run.throughput),
                 median_of(|run| run.p50_ms),
                 median_of(|run| run.p99_ms),
                 median_of(|run| run.node_cores),
@@ -80,7 +80,7 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
 /// The metrics of one run.
 struct Metrics {
     /// Successful operations per second.
-    rate: f64,
+    throughput: f64,
     p50_ms: f64,
     p99_ms: f64,
     /// The average number of cores used by all nodes together.
@@ -97,14 +97,14 @@ struct Metrics {
 
 fn measure_run(
     workload: &AnyWorkload,
-    node: &str,
+    program: &str,
     node_count: usize,
     clients: usize,
     seed: u32,
 ) -> Result<Metrics> {
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let nodes: Vec<String> = (0..node_count).map(|node| format!("n{node}")).collect();
-    let command = internal::Command::new(&program_path(node)?, Vec::new())?;
+    let command = internal::Command::new(&program_path(program)?, Vec::new())?;
     let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
     let settings = Settings {
         rate: SATURATING_RATE,
@@ -117,7 +117,7 @@ fn measure_run(
     let outcome: Outcome = internal::run(plan, &mut host, &mut NoopObserver);
     drop(host);
     if let Some(failure) = &outcome.failure {
-        bail!("{node} failed: {failure:#}");
+        bail!("{program} failed: {failure:#}");
     }
     let after = UsageSnapshot::now()?;
     let elapsed_secs = (after.time - before.time).as_secs_f64();
@@ -138,7 +138,7 @@ fn measure_run(
     };
     let operations = latencies.len() as f64;
     Ok(Metrics {
-        rate: operations / TIME_LIMIT.as_secs_f64(),
+        throughput: operations / TIME_LIMIT.as_secs_f64(),
         p50_ms: latency_ms(0.5)?,
         p99_ms: latency_ms(0.99)?,
         node_cores,

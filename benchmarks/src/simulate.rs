@@ -144,19 +144,21 @@ fn compare_speed(
 
 fn compare_metrics(table: &mut Table, real_time: &Run, simulated: &Run) -> Result<()> {
     let metric_pair = |name: &str| anyhow::Ok([real_time.metric(name)?, simulated.metric(name)?]);
-    let [expected, actual] = metric_pair("msgs/op")?;
+    let [real_value, simulated_value] = metric_pair("msgs/op")?;
     table.add_row(
-        &format!("  msgs/op: {actual:.2} simulated, {expected:.2} in real time"),
+        &format!("  msgs/op: {simulated_value:.2} simulated, {real_value:.2} in real time"),
         "% apart",
-        &[100.0 * (actual / expected - 1.0).abs()],
+        &[100.0 * (simulated_value / real_value - 1.0).abs()],
         Target::AtMost(5.0),
     );
     for name in ["median", "max"] {
-        let [expected, actual] = metric_pair(&format!("{name} ms"))?;
+        let [real_value, simulated_value] = metric_pair(&format!("{name} ms"))?;
         table.add_row(
-            &format!("  {name} stable latency: {actual} simulated, {expected} in real time"),
+            &format!(
+                "  {name} stable latency: {simulated_value} simulated, {real_value} in real time"
+            ),
             "ms apart",
-            &[(actual - expected).abs()],
+            &[(simulated_value - real_value).abs()],
             Target::AtMost(25.0),
         );
     }

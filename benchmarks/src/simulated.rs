@@ -31,7 +31,7 @@ const MAX_COST_RATIO: f64 = 1.3;
 ///
 /// Returns an error if a run fails or is not valid.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
-    let (mut rates, mut times, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut message_rates, mut cpu_times, mut speedups) = (Vec::new(), Vec::new(), Vec::new());
     let heavy_load = Load::of(workload::Broadcast)
         .rate(100.0)
         .time_limit(secs(10))
@@ -42,27 +42,27 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         .time_limit(secs(30));
     for round in 0..rounds {
         let (run, time) = simulate_flood(round, heavy_load.clone())?;
-        rates.push(per_second(run.journal().servers.sent, time));
+        message_rates.push(per_second(run.journal().servers.sent, time));
         let (run, time) = simulate_flood(round, official_load.clone())?;
-        times.push(time.as_secs_f64());
-        ratios.push(run.virtual_time().as_secs_f64() / time.as_secs_f64());
+        cpu_times.push(time.as_secs_f64());
+        speedups.push(run.virtual_time().as_secs_f64() / time.as_secs_f64());
     }
     table.add_row(
         "simulation, 25 nodes, flood, total topology",
         "messages/s",
-        &rates,
+        &message_rates,
         Target::AtLeast(100_000.0),
     );
     table.add_row(
         "simulation, 3d for 30 s (25 nodes, flood on the grid)",
         "s",
-        &times,
+        &cpu_times,
         Target::AtMost(1.0),
     );
     table.add_row(
         "  virtual time relative to real time",
         "×",
-        &ratios,
+        &speedups,
         Target::None,
     );
     let mut baseline_cost = None;

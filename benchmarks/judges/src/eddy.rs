@@ -59,7 +59,7 @@ pub fn register_history(calls: &[Call]) -> History {
 
 /// Returns whether a history of register operations is linearizable, or `None` if the verdict is unknown.
 pub fn check_registers(history: &History) -> Option<bool> {
-    is_valid(&linearizable::check(history))
+    validity(&linearizable::check(history))
 }
 
 /// Generates a history of list-append transactions.
@@ -94,7 +94,7 @@ pub fn list_append_history(txn_count: usize, seed: u64) -> History {
 
 /// Returns whether a history of list-append transactions is strictly serializable, or `None` if the verdict is unknown.
 pub fn check_list_append(history: &History) -> Option<bool> {
-    is_valid(&list_append::check(
+    validity(&list_append::check(
         history,
         &["strict-serializable".to_owned()],
     ))
@@ -117,7 +117,7 @@ pub fn model_file_checker(path: &str, model: &str) -> Box<dyn FnOnce() -> Option
         let transcript = Transcript::read_file(path.as_ref()).ok()?;
         let mut options = Options::default();
         options.verdicts_only = true;
-        is_valid(&*model?.check_transcript(&transcript, &options))
+        validity(&*model?.check_transcript(&transcript, &options))
     })
 }
 
@@ -128,7 +128,7 @@ pub fn list_append_file_checker(path: &str) -> Box<dyn FnOnce() -> Option<bool>>
     Box::new(move || check_list_append(&eddy_judge::history::read_file(path.as_ref()).ok()?))
 }
 
-fn is_valid(analysis: &dyn Analysis) -> Option<bool> {
+fn validity(analysis: &dyn Analysis) -> Option<bool> {
     match analysis.verdict() {
         Verdict::Unknown => None,
         verdict => Some(verdict == Verdict::Valid),

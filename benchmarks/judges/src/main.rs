@@ -31,21 +31,21 @@ use registers::HistoryParams;
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [checker, object, parameters @ ..] = &arguments[..] else {
+    let [checker, form, parameters @ ..] = &arguments[..] else {
         bail!("expected a checker and an object");
     };
-    if let ("file", [path]) = (&**object, parameters) {
+    if let ("file", [path]) = (&**form, parameters) {
         return run_and_report(match &**checker {
             "eddy" => eddy::list_append_file_checker(path),
             _ => peers::adya_file_checker(path),
         });
     }
-    if let ("eddy", "file", [path, model]) = (&**checker, &**object, parameters) {
+    if let ("eddy", "file", [path, model]) = (&**checker, &**form, parameters) {
         return run_and_report(eddy::model_file_checker(path, model));
     }
     // The `write` form is an exception: its first two arguments are the word `write` and a path.
-    if let ("write", path, [object, parameters @ ..]) = (&**checker, &**object, parameters) {
-        let history = match (&**object, &parse_numbers(parameters)?[..]) {
+    if let ("write", path, [form, parameters @ ..]) = (&**checker, &**form, parameters) {
+        let history = match (&**form, &parse_numbers(parameters)?[..]) {
             ("lists", &[transactions, seed]) => {
                 eddy::list_append_history(transactions, seed as u64)
             }
@@ -57,7 +57,7 @@ fn main() -> Result<()> {
         return eddy::write_history(&history, path);
     }
     let numbers = parse_numbers(parameters)?;
-    let check: Box<dyn FnOnce() -> Option<bool>> = match (&**checker, &**object, &numbers[..]) {
+    let check: Box<dyn FnOnce() -> Option<bool>> = match (&**checker, &**form, &numbers[..]) {
         (_, "registers", &[.., seed]) => {
             let calls = HistoryParams::from_arguments(&numbers)?.generate_calls(seed as u64);
             match &**checker {

@@ -92,7 +92,7 @@ impl HistoryParams {
         let mut rng = Rng::new(seed);
         let mut calls: Vec<Call> = Vec::with_capacity(self.operations);
         let mut failed: Vec<bool> = Vec::with_capacity(self.operations);
-        let mut state: Vec<Option<u32>> = vec![None; self.keys];
+        let mut registers: Vec<Option<u32>> = vec![None; self.keys];
         let new_client = |process| Client {
             process,
             call_index: None,
@@ -100,8 +100,7 @@ impl HistoryParams {
         };
         let mut clients: Vec<Client> = (0..self.clients as u32).map(new_client).collect();
         let (mut now, mut next_value, mut unanswered_count) = (0, 0, 0);
-        let (mut next_process, mut is_stale_read_done) =
-            (self.clients as u32, !self.has_stale_read);
+        let (mut next_process, mut needs_stale_read) = (self.clients as u32, self.has_stale_read);
         while calls.len() < self.operations
             || clients.iter().any(|client| client.call_index.is_some())
         {
@@ -119,7 +118,7 @@ impl HistoryParams {
                     }
                     values => rng.below(values) as u32,
                 };
-                let op = match (now % 3, state[key as usize]) {
+                let op = match (now % 3, registers[key as usize]) {
                     (0, _) => Op::Read(None),
                     (1, Some(current)) if self.values == 0 => Op::Cas(current, sample_value()),
                     (1, Some(_)) => Op::Cas(sample_value(), sample_value()),
@@ -138,18 +137,18 @@ impl HistoryParams {
             };
             let invoked_count = calls.len();
             let call = &mut calls[index];
-            let current = &mut state[call.key as usize];
+            let current = &mut registers[call.key as usize];
             if !client.has_taken_effect {
                 // Spread the lost responses evenly over the history.
                 let should_lose_response = unanswered_count < self.unanswered
                     && invoked_count * (self.unanswered + 1) > unanswered_count * self.operations;
                 if should_lose_response && call.op.written_value().is_some() {
                     unanswered_count += 1;
-                    let takes_effect = match call.op {
+                    let can_take_effect = match call.op {
                         Op::Cas(from, _) => *current == Some(from),
                         _ => true,
                     };
-                    if unanswered_count % 2 == 0 && takes_effect {
+                    if unanswered_count % 2 == 0 && can_take_effect {
                         *current = call.op.written_value();
                     }
                     (client.call_index, client.process) = (None, next_process);
@@ -167,18 +166,18 @@ impl HistoryParams {
             client.call_index = None;
             call.returned_at = Some(now);
             // Put the stale read in the last tenth of the history.
-            if !is_stale_read_done
+            if needs_stale_read
                 && 10 * invoked_count > 9 * self.operations
                 && matches!(call.op, Op::Read(_))
             {
                 let read = *call;
                 if let Some(value) = stale_value(&calls, &failed, read) {
                     calls[index].op = Op::Read(Some(value));
-                    is_stale_read_done = true;
+                    needs_stale_read = false;
                 }
             }
         }
-        assert!(is_stale_read_done, "no read could be made stale");
+        assert!(!needs_stale_read, "no read could be made stale");
         let mut failed = failed.into_iter();
         calls.retain(|_| failed.next() == Some(false));
         calls
@@ -213,7 +212,7 @@ fn stale_value(calls: &[Call], failed: &[bool], read: Call) -> Option<u32> {
             }
         }
     }
-    let overwritten_at = |value: u32| {
+    let overwrite_invoked_at = |value: u32| {
         let other = latest_writes
             .iter()
             .flatten()
@@ -222,7 +221,7 @@ fn stale_value(calls: &[Call], failed: &[bool], read: Call) -> Option<u32> {
     };
     let stale_values = last_return_by_value.into_iter();
     let stale_values =
-        stale_values.filter(|&(value, returned_at)| returned_at < overwritten_at(value));
+        stale_values.filter(|&(value, returned_at)| returned_at < overwrite_invoked_at(value));
     stale_values
         .max_by_key(|(_, returned_at)| *returned_at)
         .map(|(value, _)| value)

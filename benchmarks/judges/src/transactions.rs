@@ -31,11 +31,11 @@ pub fn for_each_entry(txn_count: usize, seed: u64, mut on_entry: impl FnMut(Entr
         .map(|key| (key, Vec::new()))
         .collect();
     let mut next_key = ACTIVE_KEYS as u32;
-    let mut clients: Vec<Option<Vec<MicroOp>>> = vec![None; 10];
+    let mut pending_txn_by_client: Vec<Option<Vec<MicroOp>>> = vec![None; 10];
     let (mut started_count, mut pending_count) = (0, 0);
     while started_count < txn_count || pending_count > 0 {
-        let process = rng.below(clients.len());
-        if let Some(micro_ops) = clients[process].take() {
+        let process = rng.below(pending_txn_by_client.len());
+        if let Some(micro_ops) = pending_txn_by_client[process].take() {
             pending_count -= 1;
             on_entry(Entry {
                 process,
@@ -62,7 +62,7 @@ pub fn for_each_entry(txn_count: usize, seed: u64, mut on_entry: impl FnMut(Entr
                 is_completion: false,
                 micro_ops: micro_ops.clone(),
             });
-            clients[process] = Some(micro_ops);
+            pending_txn_by_client[process] = Some(micro_ops);
             (started_count, pending_count) = (started_count + 1, pending_count + 1);
         }
     }

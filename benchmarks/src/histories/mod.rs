@@ -49,7 +49,7 @@ pub const HISTORY_KINDS: [HistoryKind; 10] = [
         description: "broadcasts, and six reads that return every value",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::Broadcast),
-        service: |operations| Box::new(sets::CorrectSet::new("broadcast", operations)),
+        service: |operation_count| Box::new(sets::CorrectSet::new("broadcast", operation_count)),
     },
     HistoryKind {
         name: "g-set-forgetful",
@@ -128,8 +128,8 @@ impl HistoryKind {
     }
 
     /// Generates a history with the given number of operations.
-    pub fn generate(&self, operations: usize) -> History {
-        record_history(&mut *(self.service)(operations), operations)
+    pub fn generate(&self, operation_count: usize) -> History {
+        record_history(&mut *(self.service)(operation_count), operation_count)
     }
 }
 
@@ -184,19 +184,19 @@ enum ClientState {
 }
 
 /// Records the concurrent operations of the clients, followed by the final phase.
-fn record_history(service: &mut dyn Service, operations: usize) -> History {
-    let mut rng = Rng::new(operations as u64);
+fn record_history(service: &mut dyn Service, operation_count: usize) -> History {
+    let mut rng = Rng::new(operation_count as u64);
     let mut history = History::default();
     // Each client has a process ID and a state.
     let mut clients: Vec<(u64, ClientState)> = (0..CLIENTS as u64)
         .map(|id| (id, ClientState::Idle))
         .collect();
     let (mut started_count, mut pending_count) = (0, 0);
-    while started_count < operations || pending_count > 0 {
+    while started_count < operation_count || pending_count > 0 {
         let client = rng.below(CLIENTS as u64) as usize;
         let (process, state) = &mut clients[client];
         *state = match std::mem::replace(state, ClientState::Idle) {
-            ClientState::Idle if started_count == operations => continue,
+            ClientState::Idle if started_count == operation_count => continue,
             ClientState::Idle => {
                 let request = service.next_request(client, &mut rng);
                 push_entry(

@@ -16,13 +16,13 @@ pub struct CorrectSet {
 }
 
 impl CorrectSet {
-    /// Creates an empty set. `add_function` is the name that the history uses for adding an element. `operations` is
-    /// the number of operations in the history, which will include about five evenly spaced reads.
-    pub fn new(add_function: &'static str, operations: usize) -> CorrectSet {
+    /// Creates an empty set. `add_function` is the name that the history uses for adding an element. `operation_count`
+    /// is the number of operations in the history, which will include about five evenly spaced reads.
+    pub fn new(add_function: &'static str, operation_count: usize) -> CorrectSet {
         CorrectSet {
             add_function,
             request_count: 0,
-            operations_per_read: operations.div_ceil(5),
+            operations_per_read: operation_count.div_ceil(5),
             elements: Vec::new(),
             is_final_read_sent: false,
         }
@@ -48,8 +48,8 @@ impl Service for CorrectSet {
     }
 
     fn final_request(&mut self) -> Option<Request> {
-        let is_final_read_sent = std::mem::replace(&mut self.is_final_read_sent, true);
-        (!is_final_read_sent).then(|| Request::new("read", Value::Nil))
+        let was_sent = std::mem::replace(&mut self.is_final_read_sent, true);
+        (!was_sent).then(|| Request::new("read", Value::Nil))
     }
 }
 

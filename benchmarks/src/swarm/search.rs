@@ -17,7 +17,7 @@ use serde_json::Value;
 use crate::program_path;
 
 /// The code with which Eddy exits if the program under test fails.
-const NOT_SOLVED: i32 = 1;
+const NOT_SOLVED_EXIT_CODE: i32 = 1;
 
 /// A program under test.
 pub struct ProgramUnderTest {
@@ -80,7 +80,7 @@ impl ProgramUnderTest {
         let output = self.run_swarm(&["--shrink", &format!("--seed={seed}")], directory.path())?;
         let seconds = start.elapsed().as_secs_f64();
         ensure!(
-            output.status.code() == Some(NOT_SOLVED),
+            output.status.code() == Some(NOT_SOLVED_EXIT_CODE),
             "seed {seed} of {} did not fail again: {}",
             self.name,
             describe_output(&output)
@@ -95,17 +95,17 @@ impl ProgramUnderTest {
     /// failure, but Eddy did not report `solved` either.
     fn search_with(&self, options: &[&str]) -> Result<SearchResult> {
         let output = self.run_swarm(options, temporary_directory()?.path())?;
-        let search: SearchResult = serde_json::from_slice(&output.stdout).with_context(|| {
+        let result: SearchResult = serde_json::from_slice(&output.stdout).with_context(|| {
             format!("no results for {}: {}", self.name, describe_output(&output))
         })?;
         ensure!(
-            search.failure.is_some() || search.assessment == "solved",
+            result.failure.is_some() || result.assessment == "solved",
             "the swarm of {} is {}: {}",
             self.name,
-            search.assessment,
-            search.reason.unwrap_or_default()
+            result.assessment,
+            result.reason.unwrap_or_default()
         );
-        Ok(search)
+        Ok(result)
     }
 
     fn run_swarm(&self, options: &[&str], directory: &Path) -> Result<Output> {
