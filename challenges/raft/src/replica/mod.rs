@@ -302,7 +302,7 @@ impl<M: StateMachine> Replica<M> {
                 biased;
                 outcome = &mut write => break outcome,
                 () = self.input_arrived.notified() => has_input = true,
-                () = self.sleep_until(heartbeat_deadline.unwrap_or(MAX_SLEEP)) => {}
+                () = self.sleep_until(heartbeat_deadline.unwrap_or(Duration::MAX)) => {}
             }
             let messages = self
                 .state

@@ -2,6 +2,8 @@
 
 mod admission;
 mod cluster;
+#[path = "../support/controlled_node.rs"]
+mod controlled_node;
 mod disk;
 mod files;
 mod local_snapshots;

@@ -1,17 +1,26 @@
-//! Tests how a node reacts to a disk failure. The node is a counter that is built on a Raft `Replica`.
+//! Tests how a node reacts to a failing or slow disk. The node is a counter that is built on a Raft `Replica`.
 
 use std::cell::Cell;
+use std::future::poll_fn;
 use std::io;
 use std::rc::Rc;
+use std::task::Poll;
 use std::time::Duration;
 
 use glomers::prelude::*;
 use glomers::{Link, Seams, serve};
 use raft::{Disk, DiskWriteFuture, Disks, MemoryDisk, Message, Options, Replica, StateMachine};
+use serde_json::json;
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
-/// A disk on which `sync` succeeds `syncs_left` times and then fails.
+use crate::controlled_node::ControlledNode;
+
+/// A replica that polls one sync more often than this is in a busy loop. Heartbeats cause only a few dozen polls.
+const MAX_POLLS_PER_SYNC: u32 = 1000;
+
+/// A disk on which `sync` succeeds `syncs_left` times and then fails. A sync also fails if the replica polls it in a
+/// busy loop. Such a loop would otherwise hang the test, because virtual time advances only while the node is idle.
 struct FailingDisk {
     disk: MemoryDisk,
     syncs_left: Rc<Cell<u32>>,
@@ -38,7 +47,15 @@ impl Disk for FailingDisk {
         match self.syncs_left.get().checked_sub(1) {
             Some(remaining) => {
                 self.syncs_left.set(remaining);
-                self.disk.sync()
+                let mut sync = self.disk.sync();
+                let mut polls = 0;
+                Box::pin(poll_fn(move |cx| {
+                    polls += 1;
+                    if polls > MAX_POLLS_PER_SYNC {
+                        return Poll::Ready(Err(io::Error::other("polled in a busy loop")));
+                    }
+                    sync.as_mut().poll(cx)
+                }))
             }
             None => Box::pin(async { Err(io::Error::other("input/output error")) }),
         }
@@ -157,4 +174,27 @@ fn disk_failure_terminates_the_node_with_an_error() {
     runtime
         .expect("a runtime")
         .block_on(LocalSet::new().run_until(scenario));
+}
+
+/// A leader sends heartbeats only during the first 3 s of a write. For the rest of the write it must sleep.
+#[test]
+fn replica_sleeps_during_a_slow_write_after_hours_of_uptime() {
+    let disks = Disks::default();
+    let node_disks = disks.clone();
+    let make_node = move |cx: &Context| {
+        let disk = FailingDisk {
+            disk: node_disks.open(cx.id(), &mut cx.rng()),
+            syncs_left: Rc::new(Cell::new(u32::MAX)),
+        };
+        let options = Options::with_request_timeout(Duration::from_secs(60));
+        Replica::new(cx, disk, options).map(Counter)
+    };
+    let mut node = ControlledNode::start("n1", &["n1"], make_node).expect("the node starts");
+    node.run_for(Duration::from_secs(2 * 3600));
+
+    disks.set_sync_time(Duration::from_secs(5));
+    node.send("c1", json!({"type": "add", "msg_id": 1, "delta": 5}));
+    node.run_for(Duration::from_secs(30));
+    let reply = node.next_body().expect("the node replies");
+    assert_eq!(reply["value"], 5, "{reply}");
 }
