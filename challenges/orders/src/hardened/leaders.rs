@@ -96,7 +96,7 @@ impl<R: Replicas> ShopNode<R> {
                 }
                 Err(e) => {
                     are_all_errors_definite &= e.is_definite();
-                    self.replicas().suspect_leader(shard);
+                    self.replicas().suspect_leader(shard, &node);
                     None
                 }
             };

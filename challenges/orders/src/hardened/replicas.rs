@@ -45,8 +45,8 @@ pub(crate) trait Replicas: 'static {
     /// Returns the leader of a shard, as far as this node knows.
     fn leader(&self, cx: &Context, shard: ShardId) -> Option<NodeId>;
 
-    /// Records that the leader of a shard did not reply to a request.
-    fn suspect_leader(&self, _shard: ShardId) {}
+    /// Records that `leader` did not reply to a request for `shard`.
+    fn suspect_leader(&self, _shard: ShardId, _leader: &NodeId) {}
 
     /// Returns the open orders in the shards that this node leads. An order is *open* until its two-phase commit has
     /// finished.

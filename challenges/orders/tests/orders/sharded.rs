@@ -1,13 +1,15 @@
 //! Tests the sharded strategy under each kind of fault. No product may be oversold, and no order may be lost or get two
 //! decisions.
 
+use std::time::Duration;
+
 use eddy_bench::edn::Value;
-use eddy_bench::history::Kind;
+use eddy_bench::history::{Kind, Operation};
 use eddy_bench::nemesis::{Duplication, Fault, Kill, Loss, Partition, Pause, Target};
 use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
 
-use crate::cluster::{Strategy, cluster, load};
+use crate::cluster::{Strategy, cluster, cluster_with_size, load};
 
 fn run_with_faults(seed: eddy_bench::seed::Seed, faults: impl Fault + 'static) -> Run {
     let run = cluster(seed, Strategy::Sharded, Options::default())
@@ -76,6 +78,32 @@ fn sleeping_shards_survive_kills() {
             .run(load().rate(5.0).time_limit(secs(30)));
         run.assert_valid();
         assert!(run.kills() > 0, "no node was killed");
+    });
+}
+
+/// The first request that finds the node dead starts elections in all of its sleeping shards. Later requests therefore
+/// do not have to wait for an election.
+#[test]
+fn sleeping_shards_fail_over_together() {
+    for_seeds(2, |seed| {
+        let options = Options {
+            shards: 32,
+            ..Options::default()
+        };
+        let run = cluster_with_size(3, seed, Strategy::Sharded, options)
+            .nemesis(Kill::of(Target::Node(2)).between(secs(5), secs(26)))
+            .run(load().rate(3.0).time_limit(secs(30)));
+        run.assert_valid();
+        let is_for_live_node = |op: &Operation| op.value.get("node") != Some(&Value::from("n2"));
+        let latencies: Vec<Duration> = run
+            .history()
+            .pairs()
+            .filter(|(op, _)| op.is_client() && is_for_live_node(op))
+            .filter(|(op, _)| (secs(15)..secs(25)).contains(&op.time))
+            .map(|(op, completion)| completion.expect("the operation ends").time - op.time)
+            .collect();
+        let longest = latencies.iter().max().expect("operations ran");
+        assert!(*longest < ms(500), "{latencies:?}");
     });
 }
 

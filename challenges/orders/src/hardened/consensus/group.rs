@@ -109,6 +109,10 @@ impl Group {
         &self.raft
     }
 
+    pub(super) fn is_asleep(&self) -> bool {
+        self.is_asleep
+    }
+
     pub(super) fn admission_state(&self) -> &AdmissionState {
         self.admission.state()
     }

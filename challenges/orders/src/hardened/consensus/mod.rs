@@ -429,9 +429,14 @@ impl Replicas for Groups {
         group?.raft().leader_id().cloned()
     }
 
-    fn suspect_leader(&self, shard: ShardId) {
-        if let Some(group) = self.groups.borrow_mut().get_mut(&shard) {
-            group.wake(self.start.elapsed());
+    /// Wakes the shard, and every sleeping shard with the same leader. If that leader is dead, its shards then hold their
+    /// elections at the same time. Otherwise the first request for each shard would wait for a separate election.
+    fn suspect_leader(&self, shard: ShardId, leader: &NodeId) {
+        for (id, group) in self.groups.borrow_mut().iter_mut() {
+            let has_same_leader = group.raft().leader_id() == Some(leader);
+            if *id == shard || (group.is_asleep() && has_same_leader) {
+                group.wake(self.start.elapsed());
+            }
         }
     }
 
