@@ -37,7 +37,9 @@ pub fn assert_recovers(
             .latency(Latency::constant(ms(10)))
             .outages(OUTAGES)
             .run(load().rate(20.0).time_limit(secs(4)));
-        run.assert_valid();
+        // In such a short load, every operation of one kind may fail by chance. For example, every read may come before
+        // the first write. `assert_valid` would reject that run.
+        run.assert_safe();
         let recovery = run.recovery();
         recovery.assert_within(bounds.recovery);
         recovery.assert_fails_over_within(bounds.failover);
