@@ -338,7 +338,7 @@ fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
 
 /// Returns the smaller values to try: `number / 2` and `number - 1`. Zero and duplicates are omitted.
 fn smaller_values(number: u64) -> Vec<u64> {
-    let mut values = vec![number / 2, number - 1];
+    let mut values = vec![number / 2, number.saturating_sub(1)];
     values.dedup();
     values.retain(|&value| value > 0);
     values
@@ -395,6 +395,7 @@ mod tests {
 
     #[test]
     fn smaller_values_are_positive_and_distinct() {
+        assert!(smaller_values(0).is_empty());
         assert!(smaller_values(1).is_empty());
         assert_eq!(smaller_values(2), [1]);
         assert_eq!(smaller_values(9), [4, 8]);
