@@ -8,5 +8,6 @@ mod cost;
 mod every_order;
 mod options;
 mod policies;
+mod recovery;
 mod steps;
 mod swarm;
