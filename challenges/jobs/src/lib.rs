@@ -104,6 +104,11 @@ impl Node for Jobs {
         };
         let (from, outcome) = match request {
             Request::Capacity(capacity) => {
+                if capacity.slots == 0 {
+                    return Err(Error::malformed_request(
+                        "slots must be at least 1, but is 0",
+                    ));
+                }
                 balancer.set_capacity(capacity);
                 return Ok(Some(Reply::CapacityOk {}));
             }

@@ -4,10 +4,13 @@ mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
 mod attack;
 mod cluster;
+#[path = "../../../raft/tests/support/controlled_node.rs"]
+mod controlled_node;
 mod cost;
 mod every_order;
 mod options;
 mod policies;
 mod recovery;
+mod requests;
 mod steps;
 mod swarm;

@@ -1,0 +1,23 @@
+//! Tests how a node handles invalid requests.
+
+use glomers::Context;
+use jobs::Jobs;
+use jobs::policy::Kind;
+use serde_json::json;
+
+use crate::controlled_node::ControlledNode;
+
+#[test]
+fn capacity_without_slots_is_rejected() {
+    let make_node = |cx: &Context| Jobs::new(cx, Kind::Best);
+    let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
+    node.send(
+        "c1",
+        json!({"type": "capacity", "msg_id": 1, "slots": 0, "ms_per_unit": 5}),
+    );
+    let reply = node.next_body().expect("the node replies");
+    assert_eq!(
+        reply["text"], "slots must be at least 1, but is 0",
+        "{reply}"
+    );
+}
