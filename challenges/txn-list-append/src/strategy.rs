@@ -18,7 +18,7 @@ pub enum Strategy {
     Keys,
     /// Store all lists under one key in lin-kv, and update it with compare-and-set.
     Whole,
-    /// A single-file solution: store an immutable tree in lin-kv, and swap its root with compare-and-set.
+    /// The one-file solution: store an immutable tree in lin-kv, and swap its root with compare-and-set.
     #[value(alias = "root")]
     Simple,
     /// Replicate a log of transactions with Raft.
