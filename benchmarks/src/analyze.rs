@@ -79,7 +79,7 @@ impl Job {
             .iter()
             .map(|operation| count_scalars(&operation.value))
             .sum();
-        let settings = Settings::of_history(&*workload);
+        let settings = Settings::with_unknown_nodes(&*workload);
         let history_bytes = proc_status_bytes("VmRSS")?;
         // Reset the peak memory counter, so that it covers only the checkers' run.
         fs::write("/proc/self/clear_refs", "5").context("resetting the peak memory counter")?;

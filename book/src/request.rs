@@ -81,7 +81,7 @@ pub struct RunRequest {
 }
 
 /// A validated [`RunRequest`] with all defaults filled in.
-pub(crate) struct Resolved {
+pub(crate) struct ResolvedRequest {
     pub challenge: Challenge,
     pub step: Step,
     pub seed: u64,
@@ -99,12 +99,12 @@ pub(crate) struct Resolved {
     pub reduction: Option<Reduction>,
 }
 
-impl Resolved {
+impl ResolvedRequest {
     /// Parses `token` and stores the result in `reduction`. A token is a reduction in text form, as printed by the
     /// shrinker.
-    pub fn with_shrink_token(self, token: Option<&str>) -> Result<Resolved, String> {
+    pub fn with_shrink_token(self, token: Option<&str>) -> Result<ResolvedRequest, String> {
         let reduction = token.map(str::parse).transpose();
-        Ok(Resolved {
+        Ok(ResolvedRequest {
             reduction: reduction.map_err(|problem| format!("shrunk: {problem}"))?,
             ..self
         })
@@ -120,7 +120,7 @@ impl RunRequest {
         }
     }
 
-    pub(crate) fn resolve(&self, network: Network) -> Result<Resolved, String> {
+    pub(crate) fn resolve(&self, network: Network) -> Result<ResolvedRequest, String> {
         let mut challenge = catalog::challenge(&self.challenge)?;
         let step = challenge.take_step(self.step.as_deref())?;
         let defaults = step.setting;
@@ -142,14 +142,14 @@ impl RunRequest {
         };
         let node_names: Vec<String> = (0..setting.nodes).map(|node| format!("n{node}")).collect();
         let commands = Schedule::parse(&self.commands, &node_names)
-            .and_then(|commands| commands.with_rates_up_to(MAX_RATE))
+            .and_then(|commands| commands.require_rates_up_to(MAX_RATE))
             .and_then(|commands| network.adapt_schedule(commands));
         let fault_registry = Faults::default();
         for fault in &self.faults {
             fault_registry.find(fault)?;
         }
         let availability = self.availability.as_deref().map(str::parse).transpose();
-        Ok(Resolved {
+        Ok(ResolvedRequest {
             seed: self.seed.unwrap_or(1),
             setting,
             commands: commands.map_err(|problem| format!("commands, {problem}"))?,

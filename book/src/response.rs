@@ -20,7 +20,7 @@ use serde_json::{Value as Json, json};
 use crate::RunRequest;
 use crate::catalog::Setting;
 use crate::network::Network;
-use crate::request::Resolved;
+use crate::request::ResolvedRequest;
 
 /// The mean duration of a fault, and the mean gap between faults. This is the default of `eddy test`.
 const FAULT_INTERVAL: Duration = secs(10);
@@ -105,14 +105,14 @@ pub fn respond(request: &RunRequest) -> Result<RunResponse, String> {
 }
 
 /// Simulates a resolved request, which is a request whose defaults have been filled in.
-pub(crate) fn respond_resolved(resolved: Resolved) -> Result<RunResponse, String> {
+pub(crate) fn respond_resolved(resolved: ResolvedRequest) -> Result<RunResponse, String> {
     let run = run_simulation(&resolved)?;
     Ok(RunResponse::from_run(&run, resolved))
 }
 
 impl RunResponse {
     /// Builds the response for a finished run.
-    pub(crate) fn from_run(run: &Run, request: Resolved) -> RunResponse {
+    pub(crate) fn from_run(run: &Run, request: ResolvedRequest) -> RunResponse {
         let table = run.message_table();
         let anomaly_explanation = Explanation::of(run.results(), run.history(), Some(&table));
         let recording = (!request.brief).then(|| {
@@ -141,7 +141,7 @@ impl RunResponse {
 }
 
 /// Runs the simulation for a resolved request.
-pub(crate) fn run_simulation(request: &Resolved) -> Result<Run, String> {
+pub(crate) fn run_simulation(request: &ResolvedRequest) -> Result<Run, String> {
     let make_node = request.step.node_factory();
     let (simulation, mut load) = prepare(request);
     let mut simulation = simulation.nodes(request.setting.nodes, move |cx: &Context| make_node(cx));
@@ -154,8 +154,8 @@ pub(crate) fn run_simulation(request: &Resolved) -> Result<Run, String> {
 }
 
 /// Builds the simulation and the client load for a request. The caller must add the nodes.
-pub(crate) fn prepare(request: &Resolved) -> (Simulation, Load) {
-    let Resolved { setting, .. } = request;
+pub(crate) fn prepare(request: &ResolvedRequest) -> (Simulation, Load) {
+    let ResolvedRequest { setting, .. } = request;
     let load = Load::of_any(request.challenge.workload.clone());
     let options = request.options.iter();
     let mut load = options.fold(load, |load, (name, value)| load.option(name, value));

@@ -292,7 +292,7 @@ mod tests {
     fn every_history_gets_the_expected_verdict() {
         for kind in &HISTORY_KINDS {
             let (history, workload) = (kind.generate(5_000), kind.workload());
-            let settings = Settings::of_history(&*workload);
+            let settings = Settings::with_unknown_nodes(&*workload);
             let results = check::check(&history, &*workload, &settings, None);
             let explanation = results.explanation();
             assert_eq!(

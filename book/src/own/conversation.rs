@@ -13,7 +13,7 @@ use serde_json::{Map, Value as Json, json};
 use super::remote_host::{Mailbox, RemoteHost};
 use crate::catalog;
 use crate::network::Network;
-use crate::request::{Resolved, RunRequest};
+use crate::request::{ResolvedRequest, RunRequest};
 use crate::response::{RunResponse, prepare, respond_resolved, validate};
 
 /// The line that requests the list of challenges.
@@ -118,7 +118,7 @@ impl Conversation {
 }
 
 impl SuspendedRun {
-    fn start(request: Resolved) -> Result<SuspendedRun, String> {
+    fn start(request: ResolvedRequest) -> Result<SuspendedRun, String> {
         let (simulation, load) = prepare(&request);
         validate(&simulation, &load)?;
         let mailbox = Rc::new(RefCell::new(Mailbox::default()));
@@ -157,7 +157,7 @@ impl Request {
     }
 
     /// Validates the request and fills in its defaults.
-    fn resolve(&self) -> Result<Resolved, String> {
+    fn resolve(&self) -> Result<ResolvedRequest, String> {
         if self.run_request.own && self.shrunk.is_some() {
             return Err("shrunk cannot be used with own nodes".to_owned());
         }

@@ -14,7 +14,7 @@ use eddy_bench::trace::adversary_moves;
 
 use super::overwrite::Overwrite;
 use super::spec::LessonRun;
-use crate::request::Resolved;
+use crate::request::ResolvedRequest;
 use crate::response::run_simulation;
 
 /// The maximum number of seeds to try.
@@ -76,7 +76,7 @@ fn find_attack(
     seed: u64,
 ) -> Result<Option<Attack>, String> {
     let simulate = |step: &str, reduction: &Reduction| -> Result<Run, String> {
-        run_simulation(&Resolved {
+        run_simulation(&ResolvedRequest {
             seed,
             reduction: Some(reduction.clone()),
             ..lesson_run.resolved_request(challenge, step)?

@@ -222,7 +222,7 @@ fn find_report<'r>(
     spec: &Spec,
     reports: &'r Reports,
 ) -> Result<&'r Report, String> {
-    let run = spec.run(command.run)?;
+    let run = spec.find_run(command.run)?;
     let step = command.step.unwrap_or(&run.step);
     let key = (run.name().to_owned(), step.to_owned());
     reports.get(&key).ok_or_else(|| {

@@ -111,7 +111,7 @@ impl Logs {
     fn draw_state(&self, svg: &mut Svg, state: &State, (x, y): (f64, f64), available_width: f64) {
         let is_leader = ["leader", "primary"].contains(&&*state.role);
         let class = if is_leader { "small leads" } else { "small" };
-        svg.text(class, (x, y + 10.0), &state.role_in_term());
+        svg.text(class, (x, y + 10.0), &state.role_and_term());
         // Skip entries without text. These are the no-ops that leaders append at the start of a term.
         let entries: Vec<(usize, &Entry)> = state
             .entries_from(self.from_index.unwrap_or(1))

@@ -161,7 +161,7 @@ impl Overwrite {
                 format!("{}{mark}{}", entry.text(), term.unwrap_or_default())
             })
             .collect();
-        format!("{:<22}{}", state.role_in_term(), entries.join(", "))
+        format!("{:<22}{}", state.role_and_term(), entries.join(", "))
     }
 }
 

@@ -55,10 +55,10 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
     let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
     // If no run has this name, the name may be an alias of a step. In that case, use the run that is named after that
     // step.
-    let lesson_run = spec.run(name).or_else(|lookup_error| {
+    let lesson_run = spec.find_run(name).or_else(|lookup_error| {
         let aliased_step = catalog::challenge(&challenge)?.take_step(Some(name));
         aliased_step
-            .and_then(|step| spec.run(&step.name))
+            .and_then(|step| spec.find_run(&step.name))
             .or(Err(lookup_error))
     })?;
     let step = step.unwrap_or(&lesson_run.step);

@@ -11,7 +11,7 @@ use eddy_bench::trace::{EndpointRole, MessageRow, MessageTable, role};
 use serde::Deserialize;
 
 use super::fault::Fault;
-use super::spec::{Picture, ValueSelector};
+use super::spec::{PropagationPicture, ValueSelector};
 
 /// The path of the traced value through the nodes. All times are in microseconds since the value arrived from the
 /// client.
@@ -60,7 +60,7 @@ pub(super) enum Role {
 }
 
 impl Scene {
-    pub fn from_run(run: &Run, picture: &Picture) -> Result<Scene, String> {
+    pub fn from_run(run: &Run, picture: &PropagationPicture) -> Result<Scene, String> {
         let table = run.message_table();
         let (time_zero_us, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
         let values = std::slice::from_ref(&value);

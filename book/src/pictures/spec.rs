@@ -18,7 +18,7 @@ use super::overwrite::OverwritePicture;
 use super::slots::Slots;
 use crate::RunRequest;
 use crate::network::Network;
-use crate::request::Resolved;
+use crate::request::ResolvedRequest;
 use crate::response::run_simulation;
 
 /// The content of a `lesson.toml`.
@@ -77,7 +77,7 @@ pub(super) struct LessonRun {
     #[serde(default, rename = "variant")]
     variants: Vec<Claim>,
     /// A picture of how one value propagates between nodes.
-    pub picture: Option<Picture>,
+    pub picture: Option<PropagationPicture>,
     /// A picture of the nodes' logs at selected times.
     pub logs: Option<Logs>,
     /// A picture of how a committed log entry is overwritten.
@@ -109,7 +109,7 @@ pub(super) struct Claim {
 /// A picture of how one value propagates between nodes.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct Picture {
+pub(super) struct PropagationPicture {
     pub file: String,
     /// The picture's alt text.
     pub title: String,
@@ -145,7 +145,7 @@ impl Spec {
     }
 
     /// Returns the run with this name, or an error that lists all runs.
-    pub fn run(&self, name: &str) -> Result<&LessonRun, String> {
+    pub fn find_run(&self, name: &str) -> Result<&LessonRun, String> {
         let run = self.runs.iter().find(|run| run.name() == name);
         run.ok_or_else(|| {
             let names: Vec<&str> = self.runs.iter().map(LessonRun::name).collect();
@@ -198,7 +198,7 @@ impl LessonRun {
 
     /// Builds the request to simulate this scenario with the implementation named `step`, and fills in all defaults.
     /// The request ignores `self.shrunk`, so it includes all operations and faults.
-    pub fn resolved_request(&self, challenge: &str, step: &str) -> Result<Resolved, String> {
+    pub fn resolved_request(&self, challenge: &str, step: &str) -> Result<ResolvedRequest, String> {
         let request = RunRequest {
             challenge: challenge.to_owned(),
             step: Some(step.to_owned()),

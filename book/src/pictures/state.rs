@@ -41,7 +41,7 @@ impl State {
     }
 
     /// Formats the node's role and term, for example as `leader in term 3`.
-    pub fn role_in_term(&self) -> String {
+    pub fn role_and_term(&self) -> String {
         match self.term {
             Some(term) => format!("{} in term {term}", self.role),
             None => self.role.clone(),

@@ -57,14 +57,14 @@ pub(crate) struct SendState {
     pub(crate) in_flight: Vector,
     /// Whether the peer may have missed items that other nodes sent to it directly. If so, this node must send those
     /// items too.
-    pub(crate) direct_may_be_lost: bool,
+    pub(crate) may_have_missed_direct_items: bool,
 }
 
 impl SendState {
     /// Creates the state for a restarted peer, which holds nothing.
     pub(crate) fn for_restarted_peer() -> Self {
         Self {
-            direct_may_be_lost: true,
+            may_have_missed_direct_items: true,
             ..Self::default()
         }
     }
@@ -77,7 +77,7 @@ impl SendState {
             self.sent_version = self.sent_version.max(acked_version);
             if !self.reported_items.is_empty() {
                 let is_unacked = |origin, item_number| {
-                    logs.upto(origin) < item_number
+                    logs.highest_item_number(origin) < item_number
                         || logs.last_changed_version(origin) > acked_version
                 };
                 self.reported_items.retain(is_unacked);
@@ -90,7 +90,7 @@ impl SendState {
         self.sent_version = self.acked_version;
         self.scanned_version = 0;
         self.in_flight = Vector::default();
-        self.direct_may_be_lost = true;
+        self.may_have_missed_direct_items = true;
     }
 
     /// Rewinds to `peer_version`, the base that the peer has just reported. That base can be lower than
@@ -105,7 +105,7 @@ impl SendState {
     pub(crate) fn mark_all_sent(&mut self, version: u64) {
         self.sent_version = version;
         self.in_flight = Vector::default();
-        self.direct_may_be_lost = false;
+        self.may_have_missed_direct_items = false;
     }
 }
 
@@ -157,7 +157,9 @@ impl ReceiveState {
 
     /// Removes the gaps that have been filled, and advances the base.
     pub(crate) fn close_gaps<T: Item>(&mut self, logs: &Logs<T>) {
-        let is_held = |&(origin, item_number): &(Origin, u64)| logs.upto(origin) >= item_number;
+        let is_held = |&(origin, item_number): &(Origin, u64)| {
+            logs.highest_item_number(origin) >= item_number
+        };
         if self.gaps.len() > MAX_GAPS {
             self.gaps.remove(0);
         }

@@ -81,7 +81,7 @@ impl<T: Item> StarNode<T> {
     /// empty until a node fails.
     pub(crate) fn failover_hubs(&self) -> Vec<usize> {
         let follower_hubs = || self.served_peers(Level::Hubs);
-        let replacement_hubs = follower_hubs().filter(|&hub| !self.groups.is_first(hub));
+        let replacement_hubs = follower_hubs().filter(|&hub| !self.groups.is_first_in_group(hub));
         let groups: BTreeSet<usize> = replacement_hubs
             .map(|hub| self.groups.group_of(hub))
             .collect();

@@ -54,7 +54,7 @@ impl<T: Item> StarNode<T> {
 
     /// Completes a change of hub, for example after a higher-ranked hub has become reachable again. Sends the new hub
     /// the items that it lacks, and notifies the previous hub.
-    pub(crate) fn change_hub(&mut self, previous_hub: usize, now: Instant) {
+    pub(crate) fn finish_hub_change(&mut self, previous_hub: usize, now: Instant) {
         // Treat the unsent items as if they had already been waiting, so that they are sent soon.
         self.uplink.waiting_since = now.checked_sub(self.assumed_wait_after_reconnect());
         self.send_missing_items(self.hub(), ExpectedReply::Confirmation, now);

@@ -66,7 +66,7 @@ impl Groups {
     }
 
     /// Returns whether a node is the first of its group.
-    pub(crate) fn is_first(&self, node: usize) -> bool {
+    pub(crate) fn is_first_in_group(&self, node: usize) -> bool {
         node.is_multiple_of(self.group_size)
     }
 
@@ -76,7 +76,7 @@ impl Groups {
     }
 
     /// Returns all members of the group that contains `node`.
-    pub(crate) fn members(&self, node: usize) -> Range<usize> {
+    pub(crate) fn nodes_in_group_of(&self, node: usize) -> Range<usize> {
         let first = self.first_node(self.group_of(node));
         first..(first + self.group_size).min(self.node_count)
     }
@@ -84,7 +84,7 @@ impl Groups {
     /// Returns the hub that `node` uses when there are no failures. The first node of each group uses node 0. Every
     /// other node uses the first node of its group.
     pub(crate) fn default_hub(&self, node: usize) -> usize {
-        if self.is_first(node) {
+        if self.is_first_in_group(node) {
             0
         } else {
             self.first_node(self.group_of(node))
@@ -145,11 +145,11 @@ mod tests {
     fn large_cluster_has_about_sqrt_n_groups() {
         for (count, size, group_count) in [(65, 9, 8), (100, 10, 10), (1000, 32, 32)] {
             let groups = groups_for(count);
-            assert_eq!(groups.members(0).len(), size);
+            assert_eq!(groups.nodes_in_group_of(0).len(), size);
             assert_eq!(groups.group_count(), group_count);
             assert_eq!(groups.first_nodes().count(), group_count);
         }
-        assert_eq!(groups_for(1000).members(999), 992..1000);
+        assert_eq!(groups_for(1000).nodes_in_group_of(999), 992..1000);
     }
 
     #[test]

@@ -103,12 +103,13 @@ impl<T: Item> StarNode<T> {
         let known_peers = known_peers.filter(move |&peer| self.level_of(peer) == level);
         match level {
             Level::Group if self.is_hub() => {
-                Box::new(self.groups.members(self.me).filter(is_served))
+                Box::new(self.groups.nodes_in_group_of(self.me).filter(is_served))
             }
             Level::Hubs if self.hub == self.me => {
                 // This node is the root. Its candidates are the known peers plus the first node of every other group
                 // (that group's default hub). Remove the first nodes from `known_peers` to avoid duplicates.
-                let known_peers = known_peers.filter(move |&peer| !self.groups.is_first(peer));
+                let known_peers =
+                    known_peers.filter(move |&peer| !self.groups.is_first_in_group(peer));
                 let first_nodes = self.groups.first_nodes();
                 let default_hubs = first_nodes.filter(move |&peer| self.level_of(peer) == level);
                 Box::new(default_hubs.chain(known_peers).filter(is_served))
@@ -138,7 +139,7 @@ impl<T: Item> StarNode<T> {
         let precedes = |a, b| self.groups.precedes(a, b);
         let may_replace_peer_hub = match self.level_of(peer) {
             Level::Group => self.is_hub(),
-            Level::Hubs => self.hub == self.me && self.groups.is_first(peer),
+            Level::Hubs => self.hub == self.me && self.groups.is_first_in_group(peer),
         };
         if !may_replace_peer_hub || precedes(peer, self.me) || !precedes(hub, self.me) {
             return false;

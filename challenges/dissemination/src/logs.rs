@@ -82,7 +82,7 @@ impl<T: Item> Logs<T> {
     }
 
     /// Returns the highest item number in an origin's log, or 0 if the origin has no log.
-    pub(crate) fn upto(&self, origin: Origin) -> u64 {
+    pub(crate) fn highest_item_number(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.upto)
     }
 
@@ -144,7 +144,7 @@ impl<T: Item> Logs<T> {
 
     /// Appends an item that this node has published.
     pub(crate) fn push(&mut self, origin: Origin, item: T) {
-        let after = self.upto(origin);
+        let after = self.highest_item_number(origin);
         let run = Run {
             origin,
             after,
@@ -158,13 +158,13 @@ impl<T: Item> Logs<T> {
     /// the log, buffers it instead. Appends each new item to `new_items`, once and in order.
     pub(crate) fn merge_run(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
-        if run.after > self.upto(origin) {
+        if run.after > self.highest_item_number(origin) {
             self.buffer_out_of_order_run(run);
             return;
         }
         self.append_run(run, new_items);
         while !self.out_of_order_runs.is_empty() {
-            let mergeable_range = (origin, 0)..=(origin, self.upto(origin));
+            let mergeable_range = (origin, 0)..=(origin, self.highest_item_number(origin));
             let Some((&key, _)) = self.out_of_order_runs.range(mergeable_range).next() else {
                 return;
             };

@@ -134,12 +134,12 @@ impl<T: Item> StarNode<T> {
                 .filter(|timetable| timetable.is_reliable())?;
             return Some(exchange_duration(timetable.rtt));
         }
-        let rtt = self.rtt.recent().filter(|_| self.hub == self.me)?;
+        let rtt = self.rtt.recent_range().filter(|_| self.hub == self.me)?;
         Some(exchange_duration(rtt))
     }
 
     /// Returns the time that this hub should announce for its next round, or `None` if it has no reliable schedule yet.
-    pub(crate) fn announced_round(&self, level: Level) -> Option<Instant> {
+    pub(crate) fn round_time_to_announce(&self, level: Level) -> Option<Instant> {
         let last_round_at = self.rounds(level).last_round_at;
         let last_round_at = last_round_at.filter(|_| !self.is_starting(level))?;
         let common_time = self.common_round_at(level, last_round_at);

@@ -87,7 +87,7 @@ impl<T: Item> StarNode<T> {
     /// Handles runs that came directly from their origin, bypassing the hub. A run that could not be appended to its
     /// log arrived out of order, and is recorded as a gap.
     fn handle_direct_runs(&mut self, from: usize, mut run_ends: Vec<(Origin, u64)>) {
-        run_ends.retain(|&(origin, upto)| self.logs.upto(origin) < upto);
+        run_ends.retain(|&(origin, upto)| self.logs.highest_item_number(origin) < upto);
         if !run_ends.is_empty() {
             self.links[from].incoming.record_out_of_order(run_ends);
         }
@@ -133,7 +133,7 @@ impl<T: Item> StarNode<T> {
             self.record_topology_change();
         }
         if hub != previous_hub {
-            self.change_hub(previous_hub, now);
+            self.finish_hub_change(previous_hub, now);
         }
         if from == hub || hub == self.me {
             self.hello_at = None;
@@ -266,10 +266,10 @@ impl<T: Item> StarNode<T> {
         };
         for peer in peers {
             let deadlines = [
-                self.confirmation_deadline(peer),
+                self.peer_confirmation_deadline(peer),
                 self.next_suspect_probe_at(peer),
-                self.answer_or_request_at(peer),
-                self.confirm_at(peer),
+                self.answer_or_request_due_at(peer),
+                self.send_confirmation_at(peer),
             ];
             let earliest_deadline = deadlines.into_iter().flatten().min();
             self.timers.set(peer, earliest_deadline);

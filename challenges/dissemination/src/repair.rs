@@ -53,7 +53,7 @@ impl<T: Item> StarNode<T> {
     /// Answers the peer, requests missing items from the peer, or does both in one message. The message carries the
     /// items that the peer lacks. Does nothing if neither an answer nor a request is due.
     pub(crate) fn answer_or_request_if_due(&mut self, peer: usize, now: Instant) {
-        if !is_due(self.answer_or_request_at(peer), now) {
+        if !is_due(self.answer_or_request_due_at(peer), now) {
             return;
         }
         let link = &mut self.links[peer];
@@ -73,7 +73,7 @@ impl<T: Item> StarNode<T> {
     }
 
     /// Returns the time at which an answer or a request to the peer is due, or `None` if neither is needed.
-    pub(crate) fn answer_or_request_at(&self, peer: usize) -> Option<Instant> {
+    pub(crate) fn answer_or_request_due_at(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         if link.is_answer_owed {
             // An answer is due immediately, so any time in the past will do.
@@ -85,7 +85,7 @@ impl<T: Item> StarNode<T> {
 
     /// Sends a standalone confirmation, if no other message has carried the confirmation in time.
     pub(crate) fn send_confirmation_if_due(&mut self, peer: usize, now: Instant) {
-        if !is_due(self.confirm_at(peer), now) {
+        if !is_due(self.send_confirmation_at(peer), now) {
             return;
         }
         if !self.is_neighbor(peer) {
@@ -106,7 +106,7 @@ impl<T: Item> StarNode<T> {
     ///
     /// If the peer receives this node's rounds, the next round carries the confirmation instead. If the peer is this
     /// node's hub, the confirmation is due when the link goes idle, or after [`MAX_CONFIRMATION_DELAY`] on a busy link.
-    pub(crate) fn confirm_at(&self, peer: usize) -> Option<Instant> {
+    pub(crate) fn send_confirmation_at(&self, peer: usize) -> Option<Instant> {
         let owed_confirmation = self.links[peer].owed_confirmation?;
         if self.serves(peer) {
             return None;
@@ -131,7 +131,7 @@ impl<T: Item> StarNode<T> {
     /// The peer must answer a probe within the round-trip timeout. For any other message, the deadline depends on the
     /// peer. This node's hub must confirm the message in the first round after the message arrives. Other peers must
     /// confirm the message once the link goes idle.
-    pub(crate) fn confirmation_deadline(&self, peer: usize) -> Option<Instant> {
+    pub(crate) fn peer_confirmation_deadline(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         let unconfirmed = link.unconfirmed.filter(|_| !link.is_suspected())?;
         let (rtt, idle_timeout) = (self.rtt(peer), self.idle_timeout(peer));
@@ -151,7 +151,7 @@ impl<T: Item> StarNode<T> {
 
     /// Probes a peer whose confirmation is overdue, or suspects the peer if it has not answered the earlier probes.
     pub(crate) fn retry_or_suspect(&mut self, peer: usize, now: Instant) {
-        if !is_due(self.confirmation_deadline(peer), now) {
+        if !is_due(self.peer_confirmation_deadline(peer), now) {
             return;
         }
         let link = &mut self.links[peer];
@@ -183,7 +183,7 @@ impl<T: Item> StarNode<T> {
         // A large cluster has one hub per group of nodes, and these hubs form a star around a *root* hub. A non-root
         // hub also sends a hello to its *successor*. The successor is the second node of the group, and takes over as
         // the hub whenever the first node is down.
-        let successor = self.groups.members(self.me).nth(1);
+        let successor = self.groups.nodes_in_group_of(self.me).nth(1);
         let successor = successor.filter(|_| self.is_non_root_hub());
         for peer in hub.or_else(first_peer).into_iter().chain(successor) {
             self.send_missing_items(peer, ExpectedReply::Answer, now);

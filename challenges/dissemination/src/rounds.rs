@@ -43,11 +43,11 @@ impl<T: Item> StarNode<T> {
     /// `next_ms` is the time until the hub's next round, or `None` if the hub announced no round. The hub sends its
     /// items to the other hubs `lead_ms` before that round.
     pub(crate) fn update_timetable(&mut self, next_ms: Option<u64>, lead_ms: u64, now: Instant) {
-        let rtt = self.links[self.hub()].rtt.recent();
+        let rtt = self.links[self.hub()].rtt.recent_range();
         // A non-root hub needs a timetable early, because all hubs follow the root's schedule. But it exchanges few
         // messages with the root, so it may have no round-trip estimate for that link yet. In that case, it uses the
         // samples from all of its links.
-        let rtt = rtt.or_else(|| self.rtt.recent().filter(|_| self.is_non_root_hub()));
+        let rtt = rtt.or_else(|| self.rtt.recent_range().filter(|_| self.is_non_root_hub()));
         let interval = self.windows.round;
         self.uplink.timetable = next_ms.zip(rtt).map(|(next_ms, rtt)| Timetable {
             next_arrival: now + Duration::from_millis(next_ms),

@@ -101,7 +101,7 @@ impl Rtt {
 
     /// Returns the shortest and the longest round-trip time among the last [`MAX_PREDICTION_SAMPLES`] samples. Returns
     /// `None` if there are fewer than [`MIN_PREDICTION_SAMPLES`] samples.
-    pub(crate) fn recent(&self) -> Option<RttRange> {
+    pub(crate) fn recent_range(&self) -> Option<RttRange> {
         let count = self.total_sample_count.min(MAX_PREDICTION_SAMPLES);
         (count >= MIN_PREDICTION_SAMPLES).then(|| self.range_of_last(count))
     }
@@ -134,13 +134,16 @@ mod tests {
     fn recent_range_uses_last_four_samples() {
         let mut rtt = Rtt::default();
         rtt.add_to_recent(300.0);
-        assert_eq!(rtt.recent(), None, "one sample is too few");
+        assert_eq!(rtt.recent_range(), None, "one sample is too few");
         for ms in [200.0, 201.0, 202.0] {
             rtt.add_to_recent(ms);
         }
-        assert_eq!(rtt.recent().map(RttRange::spread), Some(from_ms(100.0)));
+        assert_eq!(
+            rtt.recent_range().map(RttRange::spread),
+            Some(from_ms(100.0))
+        );
         rtt.add_to_recent(200.0);
-        assert_eq!(rtt.recent().map(RttRange::spread), Some(from_ms(2.0)));
+        assert_eq!(rtt.recent_range().map(RttRange::spread), Some(from_ms(2.0)));
     }
 
     #[test]

@@ -100,7 +100,7 @@ impl<T: Item> StarNode<T> {
         let mut remaining_capacity = limit;
         let outgoing = &self.links[peer].outgoing;
         for origin in self.logs.changed_since(after) {
-            let upto = self.logs.upto(origin);
+            let upto = self.logs.highest_item_number(origin);
             if outgoing.reported_items.get(origin) >= upto {
                 continue;
             }
@@ -157,7 +157,7 @@ impl<T: Item> StarNode<T> {
             Level::Hubs if self.hub == self.me => self.failover_hubs(),
             _ => Vec::new(),
         };
-        let next_round_at = self.announced_round(level);
+        let next_round_at = self.round_time_to_announce(level);
         // The lead is a duration. A group's items must reach its hub at least this long before each round.
         let lead = self.exchange_lead().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
@@ -165,7 +165,7 @@ impl<T: Item> StarNode<T> {
             // This node may have received some of the peer's version intervals only in part. List the items that it
             // already has from those intervals, so that the peer can omit them from the answer.
             for origin in link.incoming.origins_with_gaps() {
-                have.raise(origin, self.logs.upto(origin));
+                have.raise(origin, self.logs.highest_item_number(origin));
             }
         }
         link.last_sent_version = self.logs.version();

@@ -176,11 +176,12 @@ impl<T: Item> StarNode<T> {
             .reported_items
             .get(origin)
             .max(send_state.in_flight.get(origin));
-        let direct_upto = if !send_state.direct_may_be_lost && self.is_sent_directly(origin, peer) {
-            self.logs.direct_upto(origin)
-        } else {
-            0
-        };
+        let direct_upto =
+            if !send_state.may_have_missed_direct_items && self.is_sent_directly(origin, peer) {
+                self.logs.direct_upto(origin)
+            } else {
+                0
+            };
         sent_upto.max(reported_or_in_flight_upto).max(direct_upto)
     }
 
@@ -237,7 +238,7 @@ impl<T: Item> StarNode<T> {
             .logs
             .changed_since(send_state.sent_version.max(send_state.scanned_version));
         let missing_count = move |origin| {
-            let upto = self.logs.upto(origin);
+            let upto = self.logs.highest_item_number(origin);
             upto.saturating_sub(self.expected_upto(peer, send_state, origin))
         };
         changed_origins

@@ -13,8 +13,8 @@ struct Args {
     /// The step of the lesson to run. The default is the final solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
     strategy: Strategy,
-    /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by --strategy
-    /// rounds.
+    /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by
+    /// --strategy rounds.
     #[arg(long, visible_alias = "round-ms", value_name = "MS", default_value_t = ROUND.as_millis() as u64)]
     round: u64,
 }

@@ -10,7 +10,7 @@ use eddy_bench::nemesis::Fault;
 use eddy_bench::simulation::{Run, secs};
 
 use cluster::{
-    LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_second,
+    LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_per_second,
 };
 
 /// The number of runs for each row of the table. Each run has its own seed.
@@ -21,7 +21,7 @@ const SEEDS: u64 = 20;
 const SCENARIOS: [(&str, Option<LeaderFault>); 4] = [
     ("quiet", None),
     ("leader killed", Some(LeaderFault::Kill)),
-    ("leader cut off", Some(LeaderFault::Cut)),
+    ("leader cut off", Some(LeaderFault::Isolate)),
     ("leader paused", Some(LeaderFault::Pause)),
 ];
 
@@ -54,7 +54,7 @@ impl Metrics {
         self.failovers.extend(analysis.failovers());
         self.message_rate = self
             .message_rate
-            .max(messages_per_node_second(run, node_count));
+            .max(messages_per_node_per_second(run, node_count));
     }
 
     fn format_failover_quantile(&mut self, quantile: f64) -> String {

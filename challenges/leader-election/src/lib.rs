@@ -138,7 +138,12 @@ impl Node for LeaderElection {
 }
 
 /// Reports this node's role, its term and the leader that it knows, so that the test harness can display them.
-fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: bool) {
+fn report_election_state(
+    cx: &Context,
+    leader: Option<(NodeId, Term)>,
+    term: Term,
+    is_electing: bool,
+) {
     cx.show(|| {
         let role = match &leader {
             _ if is_electing => "candidate",
@@ -151,7 +156,7 @@ fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: b
 
 /// Returns each node's position in the node list of the `init` message. IDs are compared by position rather than as
 /// strings, so that `n10` comes after `n9`.
-fn positions(cx: &Context) -> BTreeMap<NodeId, usize> {
+fn positions_by_node(cx: &Context) -> BTreeMap<NodeId, usize> {
     cx.nodes().iter().cloned().zip(0..).collect()
 }
 

@@ -39,17 +39,17 @@ pub(super) struct HarnessOptions {
 impl HarnessOptions {
     /// Returns the user's preferences for running the tests. Each `Bench` in `benches` selects a test harness: Eddy in
     /// real time, Eddy in simulation, or Maelstrom. An empty list selects the default harness.
-    pub fn request(&self, benches: impl IntoIterator<Item = Bench>) -> RunPreferences {
+    pub fn run_preferences(&self, benches: impl IntoIterator<Item = Bench>) -> RunPreferences {
         RunPreferences {
             benches: benches.into_iter().collect(),
-            jobs: self.jobs,
+            max_concurrent_runs: self.jobs,
             ..RunPreferences::default()
         }
     }
 
     /// Returns whether the user set `--jobs`, `--topology` or `--init-timeout`. These options matter only if tests are
     /// run. They have no effect if `eddy rank` just shows stored results.
-    pub fn affects_runs(&self) -> bool {
+    pub fn has_execution_options(&self) -> bool {
         self.jobs.is_some() || self.topology.is_some() || self.init_timeout.is_some()
     }
 

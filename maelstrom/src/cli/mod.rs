@@ -306,7 +306,7 @@ fn parse(
         Command::Test(command) => {
             command.args.config.workload_options = workload_options;
             // Remember the argument that directly follows `eddy test`.
-            command.first_word = arguments.get(2).cloned().unwrap_or_default();
+            command.first_argument = arguments.get(2).cloned().unwrap_or_default();
         }
         Command::Live(options) => options.args.config.workload_options = workload_options,
         Command::Analyze(options) => options.workload_options = workload_options,

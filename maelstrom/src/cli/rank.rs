@@ -15,7 +15,7 @@ use super::harness_options::HarnessOptions;
 use super::usage_error;
 use crate::Workbench;
 use crate::exit::EXIT_CRASH;
-use crate::harness::{Harness, Task};
+use crate::harness::{HarnessChoice, Task};
 use crate::results::{Bench, Reference, SuiteResult};
 use crate::spec::{Seeds, TestSpec};
 use crate::suite::{Suite, directory_of_eddy};
@@ -80,7 +80,11 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = build_tasks(options, suite, &steps, seeds, workbench).map_err(usage_error)?;
     let mut results = Vec::new();
     if !tasks.is_empty() {
-        let harness = Harness::choose(&tasks, options.harness.request(options.bench), workbench)?;
+        let harness = HarnessChoice::choose(
+            &tasks,
+            options.harness.run_preferences(options.bench),
+            workbench,
+        )?;
         eprint_line(&harness.announcement);
         results = harness.run()?;
     }
@@ -137,7 +141,7 @@ fn build_tasks(
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
     let has_run_options = options.bench.is_some_and(|bench| bench != Bench::Simulated)
-        || options.harness.affects_runs();
+        || options.harness.has_execution_options();
     ensure!(
         !has_run_options || options.measure || !options.bin.is_empty(),
         "there is nothing to run with these options: name your program with --bin, or add --measure to run our steps"

@@ -11,7 +11,7 @@ use super::harness_options::HarnessOptions;
 use super::usage_error;
 use crate::Workbench;
 use crate::exit::exit_code;
-use crate::harness::{Harness, Task};
+use crate::harness::{HarnessChoice, Task};
 use crate::programs::{Program, Programs, Terminal};
 use crate::results::Bench;
 use crate::suite::Suite;
@@ -67,7 +67,11 @@ pub(super) struct ScorecardOptions {
 pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u8> {
     let challenges = selected_challenges(options).map_err(usage_error)?;
     let tasks = build_tasks(options, &challenges, workbench).map_err(usage_error)?;
-    let harness = Harness::choose(&tasks, options.harness.request(options.bench), workbench)?;
+    let harness = HarnessChoice::choose(
+        &tasks,
+        options.harness.run_preferences(options.bench),
+        workbench,
+    )?;
     eprint_line(&harness.announcement);
     let results = harness.run()?;
     let code = exit_code(&results);

@@ -20,7 +20,7 @@ use super::harness_options::HarnessOptions;
 use super::usage_error;
 use crate::Workbench;
 use crate::exit::{EXIT_CRASH, exit_code};
-use crate::harness::{Harness, Purpose, RunPreferences, Storage, Task};
+use crate::harness::{HarnessChoice, Purpose, RunPreferences, Storage, Task};
 use crate::history::read_text;
 use crate::programs::expand_home;
 use crate::results::{Bench, SuiteResult};
@@ -147,10 +147,10 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         .flat_map(BenchOption::benches)
         .copied();
     let preferences = RunPreferences {
-        is_thorough: true,
-        ..options.harness.request(benches)
+        may_take_minutes: true,
+        ..options.harness.run_preferences(benches)
     };
-    let harness = Harness::choose(&tasks, preferences, workbench)?;
+    let harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
     check_programs_exist(options, &tasks).map_err(usage_error)?;
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
@@ -163,7 +163,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         options.junit.as_deref(),
         "suite",
         &start_time,
-        &junit::cases(&results),
+        &junit::suite_cases(&results),
     )?;
     print(&suites::links(&results, &json_path, options.file.is_none()));
     let mut runs = results.iter().flat_map(|result| &result.runs);
@@ -176,7 +176,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
 
 /// Runs the suites and prints a table of the results. Runs on Maelstrom take minutes. If any suite uses Maelstrom, each
 /// row is therefore printed as soon as its suite finishes.
-fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
+fn run_and_print(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
     if harness.jobs.iter().all(|job| job.bench != Bench::Maelstrom) {
         let results = harness.run()?;
         print(&suites::to_text(&results));
@@ -215,7 +215,7 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
             &node_args,
         );
     }
-    let mut overrides = TestConfig::of_suite(&extra_options, workbench)?;
+    let mut overrides = TestConfig::from_suite_options(&extra_options, workbench)?;
     overrides.node_args.append(&mut node_args);
     overrides.test_count = options.repeat.or(overrides.test_count);
     let directory = bin_dir(options)?;
@@ -297,7 +297,7 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::suite::{GoalPolicy, ONE_FILE_ARGS};
+    use crate::suite::{GoalPolicy, SIMPLE_STRATEGY_ARGS};
 
     #[derive(Parser)]
     struct CommandLine {
@@ -326,7 +326,7 @@ mod tests {
     #[test]
     fn simple_strategy_is_recognized_as_a_solution_and_replaces_suite_arguments() {
         let simple_suite = tasks_of("3e --strategy simple").remove(0).suite;
-        assert_eq!(simple_suite.args, ONE_FILE_ARGS);
+        assert_eq!(simple_suite.args, SIMPLE_STRATEGY_ARGS);
         assert!(simple_suite.is_final_or_simple_solution);
         assert!(
             !tasks_of("3e --strategy star")[0]

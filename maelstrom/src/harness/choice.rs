@@ -17,32 +17,32 @@ use crate::results::Bench;
 /// A command's preferences for running its tasks.
 #[derive(Clone, Debug, Default)]
 pub struct RunPreferences {
-    /// The harnesses given with `--bench`. If the list is empty, [`Harness::choose`] picks a harness.
+    /// The harnesses given with `--bench`. If the list is empty, [`HarnessChoice::choose`] picks a harness.
     pub benches: Vec<Bench>,
     /// The maximum number of concurrent runs, if the user set one.
-    pub jobs: Option<u64>,
+    pub max_concurrent_runs: Option<u64>,
     /// Whether the command favors thoroughness over speed, and so may take minutes.
     ///
     /// If this is true and the user has set up Maelstrom, Maelstrom is the default harness. If this is false, the
     /// command saves time by aborting any simulated run that sends far more messages than Fly.io's challenge allows.
-    pub is_thorough: bool,
+    pub may_take_minutes: bool,
     /// Whether to hide the progress bar.
     pub is_quiet: bool,
 }
 
 /// The result of choosing harnesses for a set of tasks. The tasks are then ready to run.
-pub struct Harness {
+pub struct HarnessChoice {
     /// A one-line message that says which harness was chosen and why.
     pub announcement: String,
     /// One job for each combination of task and harness. Running the jobs returns their results in this order.
     pub jobs: Vec<Job>,
     pub(super) maelstrom: Option<Maelstrom>,
-    pub(super) request: RunPreferences,
+    pub(super) preferences: RunPreferences,
 }
 
-impl Harness {
+impl HarnessChoice {
     /// Chooses the harness for each task. An explicit choice by the user takes priority. Otherwise, Maelstrom is chosen
-    /// if it is set up and `preferences.is_thorough` is true. In the remaining cases, Eddy runs the tasks in
+    /// if it is set up and `preferences.may_take_minutes` is true. In the remaining cases, Eddy runs the tasks in
     /// simulation, or in real time if the machine does not support simulation.
     ///
     /// # Errors
@@ -52,12 +52,12 @@ impl Harness {
         tasks: &[Task],
         preferences: RunPreferences,
         workbench: &Workbench,
-    ) -> Result<Harness> {
+    ) -> Result<HarnessChoice> {
         let benches = requested_benches(tasks, &preferences).map_err(usage_error)?;
         if benches.is_empty() {
-            Harness::from_defaults(tasks, preferences, workbench).map_err(usage_error)
+            HarnessChoice::from_defaults(tasks, preferences, workbench).map_err(usage_error)
         } else {
-            Harness::from_requested_benches(&benches, tasks, preferences, workbench)
+            HarnessChoice::from_requested_benches(&benches, tasks, preferences, workbench)
                 .map_err(usage_error)
         }
     }
@@ -67,7 +67,7 @@ impl Harness {
         tasks: &[Task],
         preferences: RunPreferences,
         workbench: &Workbench,
-    ) -> Result<Harness> {
+    ) -> Result<HarnessChoice> {
         if benches.contains(&Bench::Simulated) {
             SupervisedHost::check_available()?;
         }
@@ -80,11 +80,11 @@ impl Harness {
                 .iter()
                 .map(|bench| Job::new(task, *bench, &preferences, workbench))
         });
-        Ok(Harness {
+        Ok(HarnessChoice {
             announcement: format!("Running {}, as requested.", phrases.join(" and ")),
             maelstrom: maelstrom.transpose()?,
             jobs: jobs.collect::<Result<_>>()?,
-            request: preferences,
+            preferences,
         })
     }
 
@@ -93,7 +93,7 @@ impl Harness {
         tasks: &[Task],
         preferences: RunPreferences,
         workbench: &Workbench,
-    ) -> Result<Harness> {
+    ) -> Result<HarnessChoice> {
         let maelstrom = default_maelstrom(tasks, &preferences)?;
         let simulation_check = SupervisedHost::check_available();
         let fallback = if simulation_check.is_ok() {
@@ -117,11 +117,11 @@ impl Harness {
             };
             Job::new(task, bench, &preferences, workbench)
         };
-        Ok(Harness {
+        Ok(HarnessChoice {
             announcement,
             jobs: tasks.iter().map(build_job).collect::<Result<_>>()?,
             maelstrom: maelstrom.ok(),
-            request: preferences,
+            preferences,
         })
     }
 
@@ -164,7 +164,7 @@ fn default_maelstrom(
     preferences: &RunPreferences,
 ) -> Result<Result<Maelstrom, String>> {
     let prefer_eddy = |reason: &str| Ok(Err(reason.to_owned()));
-    if !preferences.is_thorough || tasks.iter().any(|task| task.config.swarm) {
+    if !preferences.may_take_minutes || tasks.iter().any(|task| task.config.swarm) {
         return prefer_eddy("it is fast and replays exactly (--bench eddy runs in real time)");
     }
     if tasks.iter().any(|task| task.config.seeds.is_some()) {

@@ -84,7 +84,9 @@ impl Job {
         // Limit the messages only if the test has the official options of a Fly.io challenge. With other options, such
         // as a lower rate, a high number of messages per operation does not imply flooding.
         let is_official = !spec.official_suites.is_empty();
-        if !preferences.is_thorough && is_official && suite.limits.contains_key(&Metric::MsgsPerOp)
+        if !preferences.may_take_minutes
+            && is_official
+            && suite.limits.contains_key(&Metric::MsgsPerOp)
         {
             spec.message_limit =
                 Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
@@ -184,7 +186,7 @@ impl Job {
                 termination: RunTermination::HarnessError,
                 ..RunResult::aborted(format!("{error:#}"))
             },
-            attempt => attempt.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
+            attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
         };
         if self.bench != Bench::Simulated {
             // Record how busy the machine is, because its load affects real-time runs.
@@ -194,7 +196,7 @@ impl Job {
             }
         } else if is_first
             && !matches!(self.purpose, Purpose::Show(..))
-            && let Some(caveat) = run::fails_only_in_simulation(spec, seed, &result)
+            && let Some(caveat) = run::explain_simulation_only_failure(spec, seed, &result)
         {
             let explanation = result.explanation.unwrap_or_default();
             result.explanation = Some(format!("{caveat}\n{explanation}"));

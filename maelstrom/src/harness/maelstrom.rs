@@ -232,7 +232,7 @@ mod tests {
             ),
         ] {
             let words = Vec::from_iter(options.split(' ').map(str::to_owned));
-            let options = TestConfig::of_suite(&words, &Workbench::new()).unwrap();
+            let options = TestConfig::from_suite_options(&words, &Workbench::new()).unwrap();
             let unsupported =
                 unsupported.map(|unsupported| format!("Maelstrom has no {unsupported}"));
             assert_eq!(unsupported_feature(&options), unsupported);

@@ -1,8 +1,8 @@
 //! Schedules and executes test runs. Every `eddy` subcommand that runs tests uses this module.
 //!
 //! A subcommand creates [`Task`]s. Each task consists of a test configuration and a [`Purpose`], which says why the
-//! test is run. For each task, [`Harness::choose`] selects the seeds and one of three ways to run the test: Eddy's
-//! simulator, Eddy's real-time runner, or Maelstrom. [`Harness::run`] then executes the runs and returns a
+//! test is run. For each task, [`HarnessChoice::choose`] selects the seeds and one of three ways to run the test:
+//! Eddy's simulator, Eddy's real-time runner, or Maelstrom. [`HarnessChoice::run`] then executes the runs and returns a
 //! [`SuiteResult`](crate::results::SuiteResult) for each task.
 
 mod challenge;
@@ -18,7 +18,7 @@ mod strategies;
 mod task;
 
 pub use challenge::Challenge;
-pub use choice::{Harness, RunPreferences};
+pub use choice::{HarnessChoice, RunPreferences};
 pub use job::Job;
 pub use purpose::{Purpose, Storage};
 pub use reference::{reference_run, reference_seeds};

@@ -105,7 +105,7 @@ impl Purpose {
 pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored_run = match run::run_and_store(spec, seed) {
         Err(error) if error.is::<Interrupted>() => return,
-        attempt => attempt.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
+        attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
     };
     if let Outcome::HarnessError(problem) = stored_run.outcome() {
         eprint_line(format_args!(

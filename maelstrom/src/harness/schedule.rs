@@ -22,7 +22,7 @@ use indicatif::ProgressBar;
 
 use super::job::Job;
 use super::maelstrom::Estimate;
-use super::{Harness, Purpose, overload};
+use super::{HarnessChoice, Purpose, overload};
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 
@@ -56,7 +56,7 @@ const NODES_MAX: usize = 1500;
 /// recurse into nested values from the nodes, and the nesting can be deep.
 const STACK_BYTES: usize = 8 << 20;
 
-impl Harness {
+impl HarnessChoice {
     /// Performs all runs, and returns one result per job, in job order. After an interrupt, the results contain only
     /// the runs that had finished.
     ///
@@ -68,13 +68,13 @@ impl Harness {
         self.run_each(|_, _| {})
     }
 
-    /// Like [`Harness::run`], but calls `on_finished` as soon as a job's last run ends. The callback receives the job's
-    /// index and result, and the progress bar is hidden during the call. Jobs start in order, except that Maelstrom
-    /// jobs come last.
+    /// Like [`HarnessChoice::run`], but calls `on_finished` as soon as a job's last run ends. The callback receives the
+    /// job's index and result, and the progress bar is hidden during the call. Jobs start in order, except that
+    /// Maelstrom jobs come last.
     ///
     /// # Errors
     ///
-    /// Returns the same errors as [`Harness::run`].
+    /// Returns the same errors as [`HarnessChoice::run`].
     pub fn run_each(
         &self,
         mut on_finished: impl FnMut(usize, &SuiteResult),
@@ -85,8 +85,8 @@ impl Harness {
         let series = self.group_into_series();
         let counts = series.iter().map(|series| series.job.seeds.count());
         let bar = match counts.fold(0, u64::saturating_add) {
-            u64::MAX => progress::counter("runs", self.request.is_quiet),
-            total => progress::bar(total, "runs", self.request.is_quiet),
+            u64::MAX => progress::counter("runs", self.preferences.is_quiet),
+            total => progress::bar(total, "runs", self.preferences.is_quiet),
         };
         let (sender, receiver) = mpsc::channel();
         let mut scheduler = Scheduler {
@@ -197,7 +197,7 @@ impl Harness {
 /// performance targets.
 struct Series<'a> {
     job: &'a Job,
-    /// The indices in `Harness::jobs` of the jobs that share this series.
+    /// The indices in `HarnessChoice::jobs` of the jobs that share this series.
     job_indices: Vec<usize>,
     /// The finished runs in seed order, without gaps. [`Purpose::stops_after`] sees the runs in this order, so the run
     /// that ends the series does not depend on the number of cores.
@@ -238,7 +238,7 @@ struct RunCompletion {
 
 /// The state of the scheduler.
 struct Scheduler<'a> {
-    harness: &'a Harness,
+    harness: &'a HarnessChoice,
     series: Vec<Series<'a>>,
     cores: f64,
     /// The number of cores reserved for each active run, keyed by series index and run index.
@@ -265,7 +265,7 @@ impl Scheduler<'_> {
                 .time_estimate
                 .record_run_start(&jobs, run_index, Instant::now());
             message = format!("{message}, {time_left}");
-            if self.bar.is_hidden() && !self.harness.request.is_quiet {
+            if self.bar.is_hidden() && !self.harness.preferences.is_quiet {
                 eprint_line(format_args!("Running {message}."));
             }
         }
@@ -277,7 +277,12 @@ impl Scheduler<'_> {
         while !self.running.is_empty() {
             // `request.jobs` is the limit that the user set on concurrent runs.
             let has_capacity = self.running.values().sum::<f64>() + needed_cores <= self.cores
-                && (self.running.len() as u64) < self.harness.request.jobs.unwrap_or(u64::MAX);
+                && (self.running.len() as u64)
+                    < self
+                        .harness
+                        .preferences
+                        .max_concurrent_runs
+                        .unwrap_or(u64::MAX);
             let completion = if has_capacity {
                 self.receiver.try_recv().ok()
             } else {

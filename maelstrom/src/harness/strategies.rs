@@ -71,7 +71,7 @@ impl Task {
             scale: suite_spec.workload.scale(),
             nodes: suite_spec.settings.nodes.len(),
             faults: [suite_spec.config.faults(), extra_faults].concat(),
-            has_partitions,
+            must_tolerate_partitions: has_partitions,
         };
         let mut rotation = Vec::new();
         for &strategy in requirements.rotation() {
@@ -166,7 +166,7 @@ impl Strategies {
     fn run_once(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         // A swarm injects so many faults that even correct nodes may answer too few requests for a verdict.
         let with_swarm_flag = |result| RunResult {
-            may_lack_verdict: spec.config.swarm,
+            is_swarm_run: spec.config.swarm,
             ..result
         };
         if spec.config.simulate {
@@ -176,7 +176,7 @@ impl Strategies {
         let (run, has_stalled) =
             overload::with_stall_detection(|| plan.run_in_real_time(self.is_canceled.clone()));
         let run = run?;
-        let mut result = with_swarm_flag(run::result_of(spec, seed, &run));
+        let mut result = with_swarm_flag(run::result_from_simulation(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
         if has_stalled && result.outcome() != Outcome::Passed {
             result.termination = RunTermination::Overloaded;

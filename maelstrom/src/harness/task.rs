@@ -29,9 +29,9 @@ impl Task {
     ///
     /// # Errors
     ///
-    /// Returns the same errors as [`TestConfig::of_suite`].
+    /// Returns the same errors as [`TestConfig::from_suite_options`].
     pub fn new(suite: Suite, program: &Path, workbench: &Workbench) -> Result<Task> {
-        let mut config = TestConfig::of_suite(&suite.options, workbench)
+        let mut config = TestConfig::from_suite_options(&suite.options, workbench)
             .with_context(|| format!("the options of {}", suite.name))?;
         config.bin = Some(program.to_owned());
         config.node_args.extend_from_slice(&suite.args);

@@ -34,7 +34,7 @@ impl Balancer {
     }
 
     /// Records whether a node replied to a request or timed out.
-    pub fn record_reply(&mut self, node: usize, has_replied: bool, now: Instant) {
+    pub fn record_outcome(&mut self, node: usize, has_replied: bool, now: Instant) {
         self.avoid_until[node] = (!has_replied).then(|| now + AVOID_DURATION);
     }
 }
@@ -57,19 +57,19 @@ mod tests {
             [Some(0), Some(1), Some(3), Some(0)],
             "node 2 is down"
         );
-        balancer.record_reply(1, false, now);
+        balancer.record_outcome(1, false, now);
         let picks = [(); 3].map(|()| pick_node(&mut balancer, now));
         assert_eq!(picks, [Some(3), Some(0), Some(3)]);
         assert_eq!(balancer.candidates(now, |_| false), [0; 0]);
-        balancer.record_reply(0, false, now);
-        balancer.record_reply(3, false, now);
+        balancer.record_outcome(0, false, now);
+        balancer.record_outcome(3, false, now);
         assert_eq!(
             balancer.candidates(now, |node| node != 2).len(),
             3,
             "all nodes timed out"
         );
         let later = now + AVOID_DURATION;
-        balancer.record_reply(3, true, later);
+        balancer.record_outcome(3, true, later);
         assert_eq!(balancer.candidates(later, |node| node != 2).len(), 3);
     }
 }

@@ -72,7 +72,7 @@ impl Live {
             [""] => Response::html(page::render_page(self)),
             ["state"] => Response::json(200, &self.state().summary(now())),
             ["requests"] => Response::json(200, &json!(self.workload.requests())),
-            ["schedule"] => Response::text(self.state().schedule()),
+            ["schedule"] => Response::text(self.state().commands_as_text()),
             ["nodes", node, "log"] => self.read_log_tail(node),
             ["events"] => Response::event_stream(self.stream.subscribe(last_event_id(request))),
             _ => return None,
@@ -89,14 +89,16 @@ impl Live {
     /// returns status 409, and this method tries the following node.
     fn send_to_next_node(&self, body: Json) -> Response {
         let nodes = &self.settings.nodes;
-        let candidates = self.state().candidates(now());
+        let candidates = self.state().candidate_nodes(now());
         for node in candidates {
             let response = self.send_to_node(&nodes[node], body.clone());
             let status = response.status();
             // Tell the load balancer whether the node replied (200) or timed out (504).
             if [200, 504].contains(&status) {
                 let has_replied = status == 200;
-                self.state().balancer.record_reply(node, has_replied, now());
+                self.state()
+                    .balancer
+                    .record_outcome(node, has_replied, now());
             }
             if status != 409 {
                 return response;

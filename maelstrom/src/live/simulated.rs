@@ -230,7 +230,7 @@ pub(crate) fn serve_simulation(
 ) -> Result<(RunParameters, Run)> {
     let compute_run = |request: &RunRequest| -> Result<(RunParameters, Run)> {
         let commands = Schedule::parse(&request.commands, &settings.nodes)
-            .and_then(|schedule| schedule.with_rates_up_to(MAX_RATE.max(settings.rate)))
+            .and_then(|schedule| schedule.require_rates_up_to(MAX_RATE.max(settings.rate)))
             .map_err(anyhow::Error::msg)?;
         let seconds = request.seconds.unwrap_or(INITIAL_SECONDS);
         anyhow::ensure!(

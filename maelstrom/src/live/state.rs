@@ -213,7 +213,7 @@ impl State {
     /// invocation, which lets the page pair the two entries.
     fn operation_to_json(&self, operation: &Operation, invocation_index: usize) -> Json {
         let value = match operation.error.as_deref() {
-            Some(error) => error.words(),
+            Some(error) => error.to_prose(),
             None => value_in_words(
                 self.workload.name(),
                 &operation.f,
@@ -233,14 +233,14 @@ impl State {
     }
 
     /// Returns the indices of the running nodes, in the load balancer's order of preference for the next request.
-    pub fn candidates(&mut self, now: Instant) -> Vec<usize> {
+    pub fn candidate_nodes(&mut self, now: Instant) -> Vec<usize> {
         let status = |node: usize| faults::node_status(&self.faults, &self.settings.nodes[node]);
         self.balancer
             .candidates(now, |node| status(node) == "running")
     }
 
     /// Returns the commands executed so far, one per line.
-    pub fn schedule(&self) -> String {
+    pub fn commands_as_text(&self) -> String {
         let lines = self.commands.iter().map(ScheduledCommand::to_line);
         lines.map(|line| line + "\n").collect()
     }

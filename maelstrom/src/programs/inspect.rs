@@ -10,7 +10,7 @@ use std::path::Path;
 use eddy_bench::host::is_executable;
 use memchr::memmem;
 
-use super::names::{Confidence, Name};
+use super::names::{Confidence, ProgramName};
 use super::search::Candidate;
 
 /// Extensions of files that are not programs. Some file systems mark every file as executable, so the permissions alone
@@ -88,7 +88,7 @@ enum Format {
 /// `naming_path` is used only to infer which challenge the program solves. It is a relative path, and it may differ
 /// from the file's actual location.
 pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
-    let name = Name::from_path(naming_path);
+    let name = ProgramName::from_path(naming_path);
     let format = detect_format(file, &name)?;
     let (kind, mentioned_challenges) = if is_executable(file) {
         let bytes = fs::read(file).ok()?;
@@ -109,7 +109,7 @@ pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> 
     })
 }
 
-fn detect_format(file: &Path, name: &Name) -> Option<Format> {
+fn detect_format(file: &Path, name: &ProgramName) -> Option<Format> {
     let extension = file
         .extension()
         .map(|extension| extension.to_string_lossy());
@@ -155,7 +155,7 @@ struct Contents {
 }
 
 impl Contents {
-    fn kind(&self, name: &Name) -> Kind {
+    fn kind(&self, name: &ProgramName) -> Kind {
         if self.is_tool(name) {
             Kind::Tool
         } else if self.has_node_name(name) || self.uses_library(name) {
@@ -191,7 +191,7 @@ impl Contents {
             .any(|line| !line.trim_start().starts_with('#') && predicate(line))
     }
 
-    fn is_tool(&self, name: &Name) -> bool {
+    fn is_tool(&self, name: &ProgramName) -> bool {
         let runs_harness = match self.format {
             Format::Binary => self.contains_any(&["--node-count"]),
             Format::Shell => self.has_code_line(|line| {
@@ -212,7 +212,7 @@ impl Contents {
     /// Returns whether the file's name identifies it as a node. An ambiguous name such as `kafka` counts only if the
     /// file also contains protocol strings. An ambiguous name never counts for a shell script, because a shell script
     /// is more likely to send requests than to serve them.
-    fn has_node_name(&self, name: &Name) -> bool {
+    fn has_node_name(&self, name: &ProgramName) -> bool {
         if name.is_in_directory(&SCRIPT_DIRECTORIES) {
             return false;
         }
@@ -226,7 +226,7 @@ impl Contents {
         }
     }
 
-    fn uses_library(&self, name: &Name) -> bool {
+    fn uses_library(&self, name: &ProgramName) -> bool {
         match self.format {
             Format::Binary => {
                 self.contains_any(&LIBRARY_MARKERS) && self.contains_any(&PROTOCOL_STRINGS)

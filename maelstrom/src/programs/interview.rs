@@ -119,7 +119,7 @@ impl Programs {
         if !confirmed_paths.is_empty() {
             // The path of a confirmed file might not mention a challenge. Run such files to find out which challenges
             // they solve.
-            self.probe_unnamed_nodes();
+            self.probe_nodes_of_unknown_purpose();
         }
         let text = self.choose_programs(suites, &confirmed_paths, &mut terminal)?;
         let file = self.config_path.display();

@@ -131,7 +131,7 @@ impl Programs {
             .unconfigured_suites(suites)
             .any(|suite| self.best_matches(suite).is_empty())
         {
-            self.probe_unnamed_nodes();
+            self.probe_nodes_of_unknown_purpose();
         }
         self.check_permissions(suites)?;
         if let Some(terminal) = terminal.filter(|_| !self.config_path.exists()) {
@@ -182,7 +182,7 @@ impl Programs {
     }
 
     /// Probes each node whose path does not mention a challenge, to find out which challenges the node implements.
-    fn probe_unnamed_nodes(&mut self) {
+    fn probe_nodes_of_unknown_purpose(&mut self) {
         for node in &self.candidates {
             let has_unknown_purpose = node.kind == Kind::Node && node.purpose == Purpose::Unknown;
             if has_unknown_purpose

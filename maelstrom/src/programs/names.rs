@@ -90,14 +90,14 @@ struct Words(Vec<String>);
 /// The name of a program. It consists of the program's relative path, without any build directories. Two builds of the
 /// same program, such as `target/debug/echo` and `target/release/echo`, therefore have the same name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Name {
+pub(super) struct ProgramName {
     /// The file stem, followed by the parent directories, innermost first. Never empty.
     components: Vec<Words>,
     extension: Option<String>,
 }
 
-impl Name {
-    pub fn from_path(path: &Path) -> Name {
+impl ProgramName {
+    pub fn from_path(path: &Path) -> ProgramName {
         let file = path.file_name().unwrap_or_default().to_string_lossy();
         let (stem, extension) = match file.rsplit_once('.') {
             Some(("a", "out")) => ("out", None),
@@ -115,7 +115,7 @@ impl Name {
         let mut components = vec![Words::split(stem)];
         components.extend(directories.map(|directory| Words::split(&directory)));
         components.dedup();
-        Name {
+        ProgramName {
             components,
             extension,
         }
@@ -144,7 +144,7 @@ impl Name {
 
     /// Returns whether this file takes precedence over `other`. A file in the repository root takes precedence over a
     /// file with the same stem in a subdirectory. For example, `maelstrom-echo` shadows `old/maelstrom-echo`.
-    pub fn shadows(&self, other: &Name) -> bool {
+    pub fn shadows(&self, other: &ProgramName) -> bool {
         self.components.len() == 1
             && other.components.len() > 1
             && self.components[0] == other.components[0]
@@ -391,7 +391,7 @@ mod tests {
             ("v2/python3-node", "unknown", Weak),
             ("main", "unknown", Weak),
         ] {
-            let name = Name::from_path(Path::new(path));
+            let name = ProgramName::from_path(Path::new(path));
             let actual_challenge = match name.purpose() {
                 Purpose::Challenge { number, part } => {
                     format!("{number}{}", part.map(String::from).unwrap_or_default())

@@ -9,7 +9,7 @@ use std::time::SystemTime;
 use walkdir::{DirEntry, WalkDir};
 
 use super::inspect::{Kind, inspect};
-use super::names::{Confidence, Name, Purpose};
+use super::names::{Confidence, ProgramName, Purpose};
 
 /// The maximum search depth, in path components. The deepest known layout is Gradle's, for example
 /// `3a/app/build/install/app/bin/app`.
@@ -34,7 +34,7 @@ pub(super) struct Candidate {
     pub path: PathBuf,
     /// The path as displayed to the user, relative to the repository or to `~`.
     pub display_path: String,
-    pub name: Name,
+    pub name: ProgramName,
     /// What the program is for, such as a particular challenge. This is inferred from its path.
     pub purpose: Purpose,
     /// Whether the file is clearly a node, possibly a node, or something else.
@@ -132,7 +132,7 @@ fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) 
             Some([directory]) => inspect(&path, display_path, &directory.join(&file)),
             Some(_) => inspect(&path, display_path, &file),
             // The name suggests that the program is unrelated to any challenge.
-            None if Name::from_path(&file).confidence() == Confidence::Weak => None,
+            None if ProgramName::from_path(&file).confidence() == Confidence::Weak => None,
             None => inspect(&path, display_path, &file)
                 .filter(|candidate| candidate.kind == Kind::Node)
                 .map(|candidate| Candidate {

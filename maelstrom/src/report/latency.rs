@@ -67,7 +67,7 @@ impl<'a> Timings<'a> {
 
     /// Groups the operations by function and outcome. Returns each group with a plot series for it. The series has a
     /// name and a style, and the caller adds the points.
-    pub fn by_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
+    pub fn by_function_and_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
         let series = OUTCOMES.into_iter().flat_map(|(outcome, color)| {
             let functions = self.by_function.iter().enumerate();
             functions.map(move |(shape_index, (f, function_timings))| {
@@ -88,11 +88,11 @@ impl<'a> Timings<'a> {
 }
 
 /// Plots one point per operation: its invocation time and its latency.
-pub(super) fn draw_raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
+pub(super) fn draw_each_latency(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     let (end, scale) = (timings.end, timings.scale);
     let title = "Latency of each operation";
     let mut plot = Plot::over_time(title, "latency (ms)", end, scale, faults);
-    for (series, series_timings) in timings.by_outcome() {
+    for (series, series_timings) in timings.by_function_and_outcome() {
         plot.draw_points(&Series {
             points: series_timings
                 .iter()

@@ -26,7 +26,7 @@ pub(super) struct Links<'a> {
 
 impl<'a> Links<'a> {
     pub fn new(history: &'a History, table: Option<&'a MessageTable>) -> Links<'a> {
-        let endpoints = table.map(|table| table.ends_of_processes(history));
+        let endpoints = table.map(|table| table.endpoints_by_process(history));
         let [client_by_process, node_by_process] = endpoints.unwrap_or_default();
         Links {
             history,
@@ -102,7 +102,7 @@ mod tests {
         let history = history("3 invoke read nil\n3 ok read 1");
         let log = "[1,0,\"c1\",\"n2\",0,{}]\n";
         let table = MessageTable::read(log.as_bytes()).unwrap();
-        let endpoints = table.ends_of_processes(&history);
+        let endpoints = table.endpoints_by_process(&history);
         assert_eq!(endpoints.map(|names| names[&3]), ["c1", "n2"]);
         let text = "process 3 on n2 at 1.500 s (operation 1) misses <b>; n2 and n7.";
         assert_eq!(

@@ -164,7 +164,11 @@ pub fn write_pages(
             // Free the timeline, so that the plots can reuse its memory.
             drop(timeline);
             let timings = Timings::from_history(history);
-            let plots = [latency::draw_raw, latency::draw_quantiles, rate::draw_rate];
+            let plots = [
+                latency::draw_each_latency,
+                latency::draw_quantiles,
+                rate::draw_rate,
+            ];
             (write_result, plots.map(|plot| plot(&timings, faults)))
         });
         let player = messages.map(|table| {

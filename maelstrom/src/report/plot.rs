@@ -156,7 +156,7 @@ impl Plot {
     }
 
     /// Draws a continuous line through the points, and adds a marker at each point whose y value is above zero.
-    pub fn draw_counts(&mut self, series: &Series) {
+    pub fn draw_line_with_nonzero_markers(&mut self, series: &Series) {
         self.draw_path(series, "course", &self.line_path(&series.points, false), "");
         let nonzero_points = series.points.iter().copied().filter(|(_, y)| *y > 0.0);
         self.draw_points(&Series {

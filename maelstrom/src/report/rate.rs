@@ -15,10 +15,12 @@ const USUAL_WINDOW_SECONDS: f64 = 10.0;
 /// Draws the throughput over time, and returns the plot as SVG.
 pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     let window_secs = window_seconds(timings, USUAL_WINDOW_SECONDS);
-    let series = timings.by_outcome().map(|(series, series_timings)| Series {
-        points: rates(&series_timings, window_secs, timings.end),
-        ..series
-    });
+    let series = timings
+        .by_function_and_outcome()
+        .map(|(series, series_timings)| Series {
+            points: rates(&series_timings, window_secs, timings.end),
+            ..series
+        });
     let all_series: Vec<Series> = series.collect();
     let points = all_series.iter().flat_map(|series| &series.points);
     let max_value = points.map(|(_, rate)| *rate).fold(0.0, f64::max);
@@ -27,7 +29,7 @@ pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
     let label = "operations per second";
     let mut plot = Plot::over_time(&title, label, timings.end, scale, faults);
     for series in &all_series {
-        plot.draw_counts(series);
+        plot.draw_line_with_nonzero_markers(series);
     }
     plot.finish()
 }
@@ -64,7 +66,7 @@ mod tests {
              1 fail read nil :time 2900000000",
         );
         let timings = Timings::from_history(&history);
-        let (_, ok_timings) = timings.by_outcome().next().unwrap();
+        let (_, ok_timings) = timings.by_function_and_outcome().next().unwrap();
         let rates = rates(&ok_timings, 1.0, timings.end);
         assert_eq!(rates, [(0.5, 0.0), (1.5, 0.0), (2.5, 2.0)]);
     }

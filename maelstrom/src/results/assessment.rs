@@ -42,7 +42,7 @@ impl Assessment {
             });
         }
         let misses = missed_targets(runs, &suite.limits, "Fly.io's limit");
-        if is_slow_only_under_load(suite, runs) {
+        if is_slow_only_due_to_overload(suite, runs) {
             return Assessment::Inconclusive(misses.join("; "));
         }
         if !misses.is_empty() {
@@ -105,7 +105,7 @@ impl Assessment {
 ///
 /// Only this repository's solutions qualify, because simulated tests already show that they are fast enough. There is
 /// no such evidence for other programs.
-pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool {
+pub(super) fn is_slow_only_due_to_overload(suite: &Suite, runs: &[RunResult]) -> bool {
     let mut non_latency_limits = suite.limits.clone();
     non_latency_limits.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
     let is_within_limits = |run: &RunResult| {

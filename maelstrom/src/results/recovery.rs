@@ -29,7 +29,7 @@ impl RunResult {
     /// recovery check found nothing that changes or explains that verdict.
     pub(super) fn recovery_outcome(&self) -> Option<Outcome> {
         if self.has_only_late_values() {
-            if self.may_lack_verdict {
+            if self.is_swarm_run {
                 // The run is part of a *swarm*, a search over many randomized runs. A swarm varies the cluster size and
                 // the latency, so no fixed deadline for convergence applies. Late values are therefore not a failure.
                 return Some(Outcome::Passed);
@@ -56,7 +56,7 @@ impl RunResult {
             }
             // Here the checker's only complaint is that too few requests succeeded. In a swarm, which injects many
             // faults, that alone is not a bug. The recovery status does prove a bug, so it comes first in the reason.
-            Some(cause) if self.may_lack_verdict && !self.has_anomaly() => {
+            Some(cause) if self.is_swarm_run && !self.has_anomaly() => {
                 format!(
                     "{status_label}: {evidence}. Verdict {}: {cause}",
                     self.status()
@@ -92,7 +92,7 @@ mod tests {
                 count: 1,
                 first: "evidence".to_owned(),
             }],
-            may_lack_verdict: is_in_swarm,
+            is_swarm_run: is_in_swarm,
             ..run
         }
     }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Bench, Metric, Metrics, RunResult, SuiteResult};
 use crate::check::Verdict;
-use crate::suite::{ONE_FILE_ARGS, Suite, selects_step};
+use crate::suite::{SIMPLE_STRATEGY_ARGS, Suite, selects_step};
 
 const REFERENCE_JSON: &str = include_str!("../../reference.json");
 
@@ -81,13 +81,13 @@ impl Reference {
     }
 
     /// Returns whether this is our hardened solution, in any of its configurations.
-    pub fn is_solution(&self) -> bool {
+    pub fn is_hardened_solution(&self) -> bool {
         !self.args.iter().any(|arg| selects_step(arg))
     }
 
     /// Returns whether this is our one-file solution.
     pub fn is_one_file_solution(&self) -> bool {
-        self.args == ONE_FILE_ARGS
+        self.args == SIMPLE_STRATEGY_ARGS
     }
 
     /// Converts the first `seed_count` runs to a result for `suite`.

@@ -44,7 +44,7 @@ pub struct RunResult {
     pub denied_warnings: Option<String>,
     /// Whether the run is excused if too few operations succeed for a verdict. This is true for the runs of a swarm,
     /// whose faults are so frequent that even correct nodes may answer too few requests.
-    pub may_lack_verdict: bool,
+    pub is_swarm_run: bool,
     /// Whether the verdict is unknown only because Maelstrom's checker crashes on a history that Eddy's checker
     /// accepts.
     pub is_valid_in_eddy: bool,
@@ -228,7 +228,7 @@ impl RunResult {
             (Verdict::Invalid, ..) => ("Invalid", explanation),
         };
         let lacks_evidence = verdict != Verdict::Valid && !self.has_anomaly();
-        if self.may_lack_verdict && lacks_evidence && bug_evidence.is_none() {
+        if self.is_swarm_run && lacks_evidence && bug_evidence.is_none() {
             Outcome::Inconclusive(reason(headline, detail))
         } else {
             Outcome::Bug(reason(headline, detail))

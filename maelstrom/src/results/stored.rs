@@ -145,7 +145,7 @@ fn read_warnings(
         return warnings;
     };
     let settings = record.map_or_else(
-        || Settings::of_history(&*workload),
+        || Settings::with_unknown_nodes(&*workload),
         |record| record.settings(&*workload),
     );
     warnings.extend(if history.is_empty() {

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use eddy_bench::runner::Warning;
 
-use super::assessment::is_slow_only_under_load;
+use super::assessment::is_slow_only_due_to_overload;
 use super::targets::{missed_targets, worst_value};
 use super::{Assessment, Bench, Metric, Outcome, RunResult, first_statement};
 use crate::suite::{GoalPolicy, Suite};
@@ -91,7 +91,7 @@ impl SuiteResult {
     /// Returns whether the suite failed only because the machine was overloaded. Such a failure does not affect the
     /// exit code.
     pub fn is_excused_by_overload(&self) -> bool {
-        is_slow_only_under_load(&self.suite, &self.runs)
+        is_slow_only_due_to_overload(&self.suite, &self.runs)
     }
 
     /// Returns whether all runs are free of bugs.
@@ -180,7 +180,9 @@ impl SuiteResult {
 
     /// Returns a note for the user if an overloaded machine may explain a missed target or a low request rate in any of
     /// `results`.
-    pub fn load_caveat<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Option<String> {
+    pub fn overload_caveat<'a>(
+        results: impl IntoIterator<Item = &'a SuiteResult>,
+    ) -> Option<String> {
         let has_shortfall = |result: &&SuiteResult| {
             result.actual_rate_if_low().is_some()
                 || !result.missed_goals().is_empty()
@@ -226,9 +228,9 @@ impl SuiteResult {
 
     /// Joins all caveats into one line, including the caveat about the machine's load. Returns `None` if there are no
     /// caveats.
-    pub fn caveat(&self) -> Option<String> {
+    pub fn joined_caveats(&self) -> Option<String> {
         self.caveats()
-            .chain(SuiteResult::load_caveat([self]))
+            .chain(SuiteResult::overload_caveat([self]))
             .reduce(|joined, next| format!("{joined} {next}"))
     }
 }
@@ -320,7 +322,7 @@ mod tests {
                 average: load_average,
                 cores: 2,
             });
-            result.caveat()
+            result.joined_caveats()
         };
         assert!(
             caveat(31.0, 4.0)

@@ -14,7 +14,7 @@ use crate::report::{RunDirectory, find_runs};
 use crate::results::StoredRun;
 use crate::seed::Seed;
 use crate::simulation::{Reduction, find_on_all_cores};
-use crate::spec::{TestSpec, command_line, stamp};
+use crate::spec::{TestSpec, combined_stamp, command_line};
 
 /// The number of variations to try. A variation is a run with the same requests and faults, in which the nodes get
 /// different random numbers. If a bug affects one run in ten, this many variations find it with 99% probability.
@@ -84,7 +84,7 @@ fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     commands
         .extend((0..=VARIATION_COUNT).map(|number| command_line(&variation(spec, number), seed)));
     // A stamp identifies a build of the program.
-    let current_stamp = stamp(&spec.config);
+    let current_stamp = combined_stamp(&spec.config);
     let is_from_other_build = |directory: &RunDirectory| {
         directory.record().ok().flatten().is_some_and(|record| {
             record

@@ -16,7 +16,7 @@ use eddy_bench::limits::RUN_LOG_BYTES;
 use eddy_bench::progress;
 use eddy_bench::runner::Observer;
 use eddy_bench::stderr::eprint_line;
-use eddy_bench::store::{is_copied_link, write_warnings};
+use eddy_bench::store::{is_copied_link, warnings_for_failed_writes};
 use eddy_bench::terminal::escaped;
 pub(crate) use eddy_bench::terminal::print;
 use eddy_bench::text::counted;
@@ -128,7 +128,7 @@ impl Console {
     /// and an empty list otherwise.
     pub fn finish(&mut self) -> Vec<String> {
         self.clear_progress();
-        write_warnings(self.log.take().map(|log| log?.finish()))
+        warnings_for_failed_writes(self.log.take().map(|log| log?.finish()))
     }
 
     /// Writes a line to the log unless the log is full. Also prints the line if `is_shown` is true.

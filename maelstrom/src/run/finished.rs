@@ -84,7 +84,7 @@ pub struct CheckedRun {
 
 impl CheckedRun {
     /// Returns the run's results, including the verdict.
-    pub fn finished(&self) -> &FinishedRun {
+    pub fn finished_run(&self) -> &FinishedRun {
         &self.finished
     }
 

@@ -18,11 +18,12 @@ mod unchecked;
 mod warnings;
 
 pub use finished::{CheckedRun, FinishedRun};
-pub use perform::{Crashed, LiveSession, perform, run_and_check};
-pub use real_time_check::fails_only_in_simulation;
+pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
+pub use real_time_check::explain_simulation_only_failure;
 pub use replay::WHY_REPLAYS_DIFFER;
 pub use result::{
-    failed_run, result_of, run_and_store, run_in_memory, run_in_memory_with_replay, store_run,
+    result_from_error, result_from_simulation, run_and_store, run_in_memory,
+    run_in_memory_with_replay, store_run,
 };
 pub use shown::run_and_print;
 pub use summary::{Summary, bug_line, verdict_line};

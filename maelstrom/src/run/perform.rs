@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use eddy_bench::store::write_warnings;
+use eddy_bench::store::warnings_for_failed_writes;
 
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::verify_stored_replay;
@@ -64,7 +64,7 @@ impl std::error::Error for Crashed {}
 /// # Errors
 ///
 /// Returns the same errors as [`run_and_check`].
-pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<FinishedRun> {
+pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<FinishedRun> {
     run_and_check(spec, seed, verbosity, Output::Summary, None).map(CheckedRun::write_files)
 }
 
@@ -108,7 +108,7 @@ pub fn run_and_check(
     if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
         record.command = Some(resume_command.clone());
     }
-    let mut write_errors = write_warnings([directory.begin(&record)]);
+    let mut write_errors = warnings_for_failed_writes([directory.begin(&record)]);
     // If the user quits before the run ends, the hook stores the run as interrupted, with an unknown verdict.
     unchecked::install_exit_hook(&interrupts, &directory, &record, true, output);
     let reporter = session
@@ -225,7 +225,7 @@ fn check_history(run_plan: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool
         results.interrupt(outcome.ended_at);
     }
     let metrics = Metrics::read(&results.to_edn(), history);
-    let official_suites = run_plan.official().iter();
+    let official_suites = run_plan.official_suites().iter();
     let comparisons = official_suites.filter_map(|suite| format_against_limits(suite, &metrics));
     results.set_targets(comparisons.collect());
     results

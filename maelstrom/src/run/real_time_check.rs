@@ -20,7 +20,11 @@ const TIME_LIMIT: Duration = Duration::from_secs(3);
 ///
 /// A pass in real time proves little on its own, because the short test could simply miss a rare bug. So this function
 /// first simulates the short test with two seeds, and continues only if both runs fail.
-pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult) -> Option<String> {
+pub fn explain_simulation_only_failure(
+    spec: &TestSpec,
+    seed: Seed,
+    result: &RunResult,
+) -> Option<String> {
     let has_stalled = result.verdict() != Some(Verdict::Valid)
         && result.warning(WarningKind::SilentNode).is_some();
     let symptom = match result.termination {

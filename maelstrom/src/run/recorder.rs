@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use eddy_bench::store::write_warnings;
+use eddy_bench::store::warnings_for_failed_writes;
 
 use super::console::Console;
 use crate::history::Operation;
@@ -95,7 +95,7 @@ impl Recorder {
             self.states.map(|states| states?.finish()),
             self.node_log.map(|lines| lines?.finish()),
         ];
-        write_errors.extend(write_warnings(results.into_iter().flatten()));
+        write_errors.extend(warnings_for_failed_writes(results.into_iter().flatten()));
         self.console
     }
 }

@@ -9,7 +9,7 @@ use eddy_bench::stderr::eprint_line;
 
 use super::replay::{find_replay_difference, replay_differs_warning};
 use super::warnings::summarize_by_kind;
-use super::{Crashed, FinishedRun, perform};
+use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::report;
@@ -22,9 +22,10 @@ use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`perform`]. The caller can convert such an error to a `RunResult` with [`failed_run`].
+/// Returns the same errors as [`perform_run`]. The caller can convert such an error to a `RunResult` with
+/// [`result_from_error`].
 pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    let finished = perform(spec, seed, Verbosity::Quiet)?;
+    let finished = perform_run(spec, seed, Verbosity::Quiet)?;
     for problem in &finished.write_errors {
         eprint_line(format_args!("{}: {problem}", finished.directory.display()));
     }
@@ -40,7 +41,7 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
 pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    Ok(result_of(spec, seed, &spec.simulate(seed)?))
+    Ok(result_from_simulation(spec, seed, &spec.simulate(seed)?))
 }
 
 /// Simulates a run as [`run_in_memory`] does. If the run fails its checks, this function replays it, and adds a warning
@@ -51,7 +52,7 @@ pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 /// Returns the same errors as [`TestSpec::simulate`].
 pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate(seed)?;
-    let mut result = result_of(spec, seed, &run);
+    let mut result = result_from_simulation(spec, seed, &run);
     if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
         let difference = find_replay_difference(spec, seed, &messages)?;
         result
@@ -63,7 +64,7 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
 
 /// Returns the `RunResult` for a run that ended with an error instead of a verdict. The node program is blamed for the
 /// error only if a node crashed or the program cannot be executed.
-pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
+pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let crash = error.downcast_ref::<Crashed>();
     let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
     let termination = if crash.is_some() || spec.config.command().is_err() {
@@ -114,7 +115,7 @@ pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
 }
 
 /// Returns the result of an in-memory run.
-pub fn result_of(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
+pub fn result_from_simulation(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
     let mut results = run.results().clone();
     let result = if let Some(failure) = run.failure() {
         RunResult {

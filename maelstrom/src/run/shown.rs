@@ -7,8 +7,8 @@ use eddy_bench::stderr::eprint_line;
 use super::changed_program::find_failing_variation;
 use super::console::print;
 use super::{
-    CheckedRun, Crashed, FinishedRun, failed_run, fails_only_in_simulation, housekeeping,
-    run_and_check, shrink,
+    CheckedRun, Crashed, FinishedRun, explain_simulation_only_failure, housekeeping,
+    result_from_error, run_and_check, shrink,
 };
 use crate::Workbench;
 use crate::check::Verdict;
@@ -37,7 +37,7 @@ pub fn run_and_print(
         match run_and_check(spec, seed, reporting.verbosity(), reporting.output(), None) {
             Err(crash) if crash.is::<Crashed>() => {
                 eprint_line(format_args!("eddy: {crash:#}"));
-                let result = failed_run(spec, seed, &crash);
+                let result = result_from_error(spec, seed, &crash);
                 warn_if_simulator_is_at_fault(spec, seed, &result);
                 if reporting.shrink && spec.config.is_simulated() {
                     shrink::shrink_simulated(spec, seed, reporting)?;
@@ -46,7 +46,7 @@ pub fn run_and_print(
             }
             checked_run => checked_run?,
         };
-    warn_if_simulator_is_at_fault(spec, seed, &checked_run.finished().to_result());
+    warn_if_simulator_is_at_fault(spec, seed, &checked_run.finished_run().to_result());
     // Print any warning about disk usage now, because the verdict must be the last line of output.
     housekeeping::warn_if_store_is_large();
     let finished = finish_run(spec, seed, checked_run, reporting, workbench)?;
@@ -65,7 +65,7 @@ pub fn run_and_print(
 /// Prints a warning if a crash or stall occurs only in simulation, and not in real time.
 fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult) {
     if spec.config.is_simulated()
-        && let Some(caveat) = fails_only_in_simulation(spec, seed, result)
+        && let Some(caveat) = explain_simulation_only_failure(spec, seed, result)
     {
         eprint_line(format_args!(
             "INCONCLUSIVE: {caveat} Run the test without --simulate and --seeds."
@@ -83,7 +83,7 @@ fn finish_run(
     workbench: &Workbench,
 ) -> Result<FinishedRun> {
     let output = reporting.output();
-    let is_invalid = checked_run.finished().results.verdict() == Verdict::Invalid;
+    let is_invalid = checked_run.finished_run().results.verdict() == Verdict::Invalid;
     if !(reporting.shrink && is_invalid) || Interrupts::watch()?.arrived() {
         return Ok(checked_run.print_and_write_files(output));
     }

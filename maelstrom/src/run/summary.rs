@@ -69,8 +69,8 @@ impl CheckedRun {
             finished.print(output);
             return finished;
         }
-        self.finished().print(output);
-        let printed_error_count = self.finished().write_errors.len();
+        self.finished_run().print(output);
+        let printed_error_count = self.finished_run().write_errors.len();
         let finished = self.write_files();
         for problem in &finished.write_errors[printed_error_count..] {
             print(&format!("warning: {problem}"));
@@ -317,7 +317,7 @@ mod tests {
 
     fn lines(text: &str, warnings: &[Warning], problems: &[String]) -> Vec<String> {
         let history = history(text);
-        let results = check::check(&history, &GSet, &Settings::of_history(&GSet), None);
+        let results = check::check(&history, &GSet, &Settings::with_unknown_nodes(&GSet), None);
         let run = RunSummary {
             workload: "g-set",
             description: "a test",

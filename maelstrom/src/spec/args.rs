@@ -67,7 +67,7 @@ impl TestConfig {
     /// # Errors
     ///
     /// Returns an error if `eddy test` does not accept an argument, or if a suite cannot use it, as with `--bin`.
-    pub fn of_suite(arguments: &[String], workbench: &Workbench) -> Result<TestConfig> {
+    pub fn from_suite_options(arguments: &[String], workbench: &Workbench) -> Result<TestConfig> {
         let (config, reporting) =
             TestArgs::parse(arguments.iter().map(Into::into), workbench)?.into_parts();
         let suite_advice = "give it to `eddy suite` itself, before the --";

@@ -139,7 +139,7 @@ impl TestSpec {
         }
         let (config, settings) = (self.config.clone(), &self.settings);
         // Get the workload's default settings, to compare the test's settings with.
-        let defaults = Settings::of_history(&*self.workload);
+        let defaults = Settings::with_unknown_nodes(&*self.workload);
         let node_count = settings.nodes.len();
         let clients = non_default(
             self.workload.default_concurrency(node_count),

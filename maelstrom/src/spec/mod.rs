@@ -31,7 +31,7 @@ pub use record::record;
 pub use reporting::{Output, Reporting, Verbosity};
 pub use run_plan::{RunPlan, is_fatal_to_all_runs};
 pub use seeds::Seeds;
-pub use stamp::{stamp, stamps};
+pub use stamp::{combined_stamp, program_and_argument_stamps};
 
 use crate::Workbench;
 use crate::history::read_text;
@@ -128,7 +128,7 @@ impl TestConfig {
             self.latency.unwrap_or(0),
             self.latency_dist.unwrap_or_default(),
         )?;
-        let defaults = Settings::of_history(&*workload);
+        let defaults = Settings::with_unknown_nodes(&*workload);
         let mut settings = Settings {
             rate: self.rate.unwrap_or(defaults.rate),
             concurrency: match self.concurrency {

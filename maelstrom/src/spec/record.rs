@@ -2,7 +2,7 @@
 //! record before the run starts.
 
 use super::command_line::command_line;
-use super::{RunPlan, stamp};
+use super::{RunPlan, combined_stamp};
 use eddy_bench::host::Command;
 use eddy_bench::store::RunRecord;
 
@@ -24,7 +24,7 @@ pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
         program: [&[program][..], &command.arguments].concat(),
         // A *stamp* holds the size and modification time of the program's files. It shows whether the program has
         // changed.
-        program_stamp: Some(stamp(config)),
+        program_stamp: Some(combined_stamp(config)),
         latency_dist: Some(run.latency.distribution().to_string()),
         fault_interval_s: has_fault_interval.then_some(config.nemesis_interval().as_secs_f64()),
         faults,

@@ -264,7 +264,7 @@ impl RunPlan<'_> {
 
     /// Returns the suites whose official targets (Fly.io's limits on the metrics) apply to this run. The list is empty
     /// for a swarm run or a shrunk run, because such runs deviate from the test's options.
-    pub fn official(&self) -> &[Suite] {
+    pub fn official_suites(&self) -> &[Suite] {
         let deviates_from_options =
             self.swarm_sample.is_some() || self.test.config.shrunk.is_some();
         if deviates_from_options {

@@ -7,8 +7,8 @@ use std::path::Path;
 use super::TestConfig;
 
 /// Returns the stamps of the node program and of any files among its arguments, joined into one string.
-pub fn stamp(config: &TestConfig) -> String {
-    Vec::from_iter(stamps(config).into_iter().flatten()).join(" ")
+pub fn combined_stamp(config: &TestConfig) -> String {
+    Vec::from_iter(program_and_argument_stamps(config).into_iter().flatten()).join(" ")
 }
 
 /// Returns the stamp of the node program, followed by the stamp of each of its arguments. An argument can be the path
@@ -16,7 +16,7 @@ pub fn stamp(config: &TestConfig) -> String {
 /// stamp is `None`.
 ///
 /// This function cannot detect changes to other files that the program loads.
-pub fn stamps(config: &TestConfig) -> Vec<Option<String>> {
+pub fn program_and_argument_stamps(config: &TestConfig) -> Vec<Option<String>> {
     let file_stamp = |path: &Path| {
         let metadata = path.metadata().ok().filter(|metadata| metadata.is_file())?;
         Some(format!(

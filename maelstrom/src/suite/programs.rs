@@ -13,7 +13,7 @@ use super::{GoalPolicy, Suite};
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 
 /// The arguments that make a bundled program run the simple solution, which fits in one file.
-pub const ONE_FILE_ARGS: [&str; 2] = ["--strategy", "simple"];
+pub const SIMPLE_STRATEGY_ARGS: [&str; 2] = ["--strategy", "simple"];
 
 /// Returns whether a node argument is an option that selects a lesson step.
 pub fn selects_step(arg: &str) -> bool {
@@ -46,7 +46,7 @@ impl Suite {
                 GoalPolicy::Waived
             };
             suite.is_final_or_simple_solution =
-                is_bundled && (node_args.is_empty() || node_args == ONE_FILE_ARGS);
+                is_bundled && (node_args.is_empty() || node_args == SIMPLE_STRATEGY_ARGS);
         }
         suites
     }

@@ -49,7 +49,7 @@ pub struct Requirements {
     pub faults: Vec<String>,
     /// Whether the solution must tolerate partitions, regardless of `faults`. For example, an earlier part of the same
     /// challenge may have required partition tolerance.
-    pub has_partitions: bool,
+    pub must_tolerate_partitions: bool,
 }
 
 impl Requirements {
@@ -70,7 +70,7 @@ impl Requirements {
     fn may_lose_messages(&self) -> bool {
         let drops_messages =
             |fault: &String| ["partition", Adversary::NAME].contains(&fault.as_str());
-        self.has_partitions || self.faults.iter().any(drops_messages)
+        self.must_tolerate_partitions || self.faults.iter().any(drops_messages)
     }
 
     /// Returns the test options for a strategy. The node count, the client count and the latency are upper bounds. Each
@@ -170,7 +170,7 @@ mod tests {
             scale: Scale::SMALL,
             nodes: 5,
             faults: requested.iter().map(ToString::to_string).collect(),
-            has_partitions,
+            must_tolerate_partitions: has_partitions,
         };
         let lists: BTreeSet<String> = requirements
             .rotation()

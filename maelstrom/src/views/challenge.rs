@@ -108,7 +108,7 @@ impl ChallengeReport<'_> {
         // machine's load are irrelevant. The only caveat that still matters is that the user's options changed the
         // test.
         let caveat = if result.is_correct() {
-            result.caveat()
+            result.joined_caveats()
         } else {
             result.custom_options_caveat()
         };

@@ -65,7 +65,7 @@ fn suite_to_json(result: &SuiteResult) -> Json {
         "met": result.is_passing(),
         "status": assessment.as_ref().map(|assessment| assessment.name()),
         "reason": assessment.as_ref().and_then(|assessment| assessment.reason()),
-        "caveat": result.caveat(),
+        "caveat": result.joined_caveats(),
         "skipped": result.skip_reason,
         "op/s": rate,
         "targets": targets,

@@ -96,7 +96,7 @@ pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Cas
 
 /// Returns a test case for each run of each test suite. A suite that was skipped or interrupted gets one extra case
 /// that says so.
-pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
+pub fn suite_cases(results: &[SuiteResult]) -> Vec<Case> {
     let mut cases = Vec::new();
     for result in results {
         let name = format!("{} on {}", result.suite.name, result.bench.name());

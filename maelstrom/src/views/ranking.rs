@@ -48,7 +48,7 @@ impl Entry {
         let flags = step.args.join(" ");
         let (kind, label) = if step.is_one_file_solution() {
             (Kind::Solution, format!("one file ({flags})"))
-        } else if !step.is_solution() {
+        } else if !step.is_hardened_solution() {
             (Kind::Step, step.name.clone())
         } else if flags.is_empty() {
             (Kind::Solution, "hardened (default)".to_owned())
@@ -251,11 +251,13 @@ impl Ranking {
                     }),
             );
         }
-        notes.extend(
-            self.entries
-                .iter()
-                .filter_map(|entry| Some(format!("{}: {}", entry.name, entry.result.caveat()?))),
-        );
+        notes.extend(self.entries.iter().filter_map(|entry| {
+            Some(format!(
+                "{}: {}",
+                entry.name,
+                entry.result.joined_caveats()?
+            ))
+        }));
         notes
     }
 
@@ -301,7 +303,7 @@ impl Ranking {
                 "program": entry.name,
                 "yours": entry.kind == Kind::Own,
                 "bench": entry.result.bench.name(),
-                "caveat": entry.result.caveat(),
+                "caveat": entry.result.joined_caveats(),
                 "correct": entry.result.is_correct(),
             });
             for metric in &Metric::MAIN {

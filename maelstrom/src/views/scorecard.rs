@@ -164,7 +164,7 @@ impl ScorecardLine {
             "suite": self.suite.name,
             "status": self.status(),
             "reason": self.reason(),
-            "caveat": self.result().and_then(SuiteResult::caveat),
+            "caveat": self.result().and_then(SuiteResult::joined_caveats),
             "program": self.attempt.as_ref().map(|attempt| &attempt.program),
             "metrics": metrics,
             "runs": runs_to_json(self.result().map_or(&[], |result| &result.runs)),
@@ -249,7 +249,7 @@ impl Scorecard {
             }
         }
         let mut notes = vec![FOOTNOTE.to_owned()];
-        notes.extend(SuiteResult::load_caveat(
+        notes.extend(SuiteResult::overload_caveat(
             self.lines.iter().filter_map(ScorecardLine::result),
         ));
         notes.push(self.summary());
@@ -273,7 +273,7 @@ impl Scorecard {
                 Some(Assessment::NotSolved(_)) => "❌ ",
                 Some(Assessment::Inconclusive(_)) | None => "",
             };
-            let caveat = line.result().and_then(SuiteResult::caveat);
+            let caveat = line.result().and_then(SuiteResult::joined_caveats);
             let notes: Vec<String> = line.reason().into_iter().chain(caveat).collect();
             let leading_cells = [line.title(), format!("{mark}{}", line.status())];
             table.push(

@@ -52,7 +52,7 @@ pub fn to_text(results: &[SuiteResult]) -> String {
 pub fn format_footer(results: &[SuiteResult]) -> String {
     let lines = [
         legend(results),
-        SuiteResult::load_caveat(results).unwrap_or_default(),
+        SuiteResult::overload_caveat(results).unwrap_or_default(),
         summary(results),
     ];
     let lines: Vec<String> = lines.into_iter().filter(|line| !line.is_empty()).collect();

@@ -265,7 +265,7 @@ impl SwarmReport<'_> {
             );
             if self.is_simulated()
                 && !self.reporting.shrink
-                && run.may_lack_verdict
+                && run.is_swarm_run
                 && run.has_anomaly()
             {
                 let shrink_command = command("--swarm --shrink", run.seed, None);

@@ -117,7 +117,7 @@ fn first_seed_matches_the_reference_results() {
         assert_eq!(expected.runs.len(), seeds.len());
         expected.runs.truncate(1);
         if LARGE_CHALLENGES.contains(&program.challenges[0])
-            && !expected.is_solution()
+            && !expected.is_hardened_solution()
             && !expected.is_one_file_solution()
         {
             // Skip the simulation, and compare only the program's name, arguments and challenges.

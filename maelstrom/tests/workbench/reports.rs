@@ -112,7 +112,10 @@ fn index_page_explains_the_failure_and_has_no_broken_links() {
         page.contains(&format!("timeline.html#i{invocation_index}")),
         "{page}"
     );
-    let (links, operations) = (links::extract(&page), links::operation_indexes(&reports));
+    let (links, operations) = (
+        links::extract_urls(&page),
+        links::operation_indexes(&reports),
+    );
     assert!(links.len() > 10, "{links:?}");
     assert!(!links.contains("messages.svg"));
     for link in links {
@@ -135,7 +138,7 @@ fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
     let mut results = check::check(
         &history,
         &workload::Echo,
-        &Settings::of_history(&workload::Echo),
+        &Settings::with_unknown_nodes(&workload::Echo),
         None,
     );
     let verdict = results.verdict();
@@ -167,7 +170,7 @@ fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
 fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
     let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
     let history = eddy_judge::notation::history(text);
-    let settings = Settings::of_history(&workload::GSet);
+    let settings = Settings::with_unknown_nodes(&workload::GSet);
     let render_index = |kind| {
         let directory = tempfile::tempdir().unwrap();
         let summary = RunSummary {

@@ -15,7 +15,7 @@ fn values_reach_every_node_in_every_schedule() {
     // Each schedule may contain up to one timeout.
     let scope = Scope::new().timeouts(1);
     // Long test runs, such as `make sim`, explore a larger scope.
-    let scope = scope.or_in_sim(|scope| scope.timeouts(2));
+    let scope = scope.in_long_runs(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
         // `Windows` sets how long a node may delay values to batch them.
         let make_node = |cx: &Context| Broadcast::new(cx, Windows::balanced());

@@ -150,8 +150,8 @@ proptest! {
         }
         let items: Vec<i64> = new_items.iter().map(|(_, item)| *item).collect();
         prop_assert_eq!(&items, &Vec::from_iter(0..items.len() as i64));
-        prop_assert_eq!(receiver_logs.upto(ORIGIN), items.len() as u64);
-        if let Some(run) = sender_logs.read_run(ORIGIN, receiver_logs.upto(ORIGIN), 100) {
+        prop_assert_eq!(receiver_logs.highest_item_number(ORIGIN), items.len() as u64);
+        if let Some(run) = sender_logs.read_run(ORIGIN, receiver_logs.highest_item_number(ORIGIN), 100) {
             receiver_logs.merge_run(run, &mut new_items);
         }
         prop_assert_eq!(new_items.len(), 30);

@@ -52,7 +52,7 @@ pub fn node_of(operation: &Operation) -> usize {
 }
 
 /// Returns the elements in the reply to a read.
-pub fn elements(read: &Operation) -> BTreeSet<i64> {
+pub fn elements_in_read(read: &Operation) -> BTreeSet<i64> {
     match &read.value {
         Value::Vector(elements_read) => elements_read.iter().map(int_value).collect(),
         _ => panic!("a read returns a vector: {read:?}"),
@@ -81,7 +81,7 @@ fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
     let mut reads: Vec<_> = successful_ops(run, "read").collect();
     reads.sort_by_key(|(read, _)| std::cmp::Reverse(read.time));
     for (read, completion) in reads {
-        let elements_read = elements(completion);
+        let elements_read = elements_in_read(completion);
         for missing_element in pending_elements.difference(&elements_read) {
             misses.insert(*missing_element, read.time);
         }

@@ -27,7 +27,7 @@ use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
 use eddy_bench::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
-use lower_bound::{HOP_LATENCY, NODES, elements, median_latencies, node_of};
+use lower_bound::{HOP_LATENCY, NODES, elements_in_read, median_latencies, node_of};
 
 /// Creates a five-node cluster with a network latency of 100 ms. The nodes gossip their new elements once per `ROUND`.
 fn cluster(seed: Seed) -> Simulation {
@@ -199,7 +199,7 @@ fn kill_loses_only_elements_from_the_last_round() {
             .filter(|op| op.f == "read");
         // The run ends with one final read per node.
         for read in reads.rev().take(NODES) {
-            let elements_read = elements(read);
+            let elements_read = elements_in_read(read);
             let lost_elements: Vec<&i64> = required_elements.difference(&elements_read).collect();
             assert!(lost_elements.is_empty(), "{lost_elements:?} are lost");
         }

@@ -85,7 +85,7 @@ impl Balancer {
                     .send(node, &PeerRequest::Report(self.load_report_for(position)));
             }
         }
-        self.request_pass();
+        self.request_scheduling_pass();
     }
 
     /// Accepts a client's job, whose amount of work is `units`. When the job has run, the returned channel yields the
@@ -93,7 +93,7 @@ impl Balancer {
     pub fn submit(self: &Rc<Self>, id: &JobId, units: u64) -> oneshot::Receiver<WorkerIndex> {
         self.arrivals.borrow_mut().add(Instant::now());
         let receiver = self.intake.borrow_mut().accept_job(id, units, None);
-        self.request_pass();
+        self.request_scheduling_pass();
         receiver
     }
 
@@ -118,7 +118,7 @@ impl Balancer {
             let receiver = intake
                 .borrow_mut()
                 .accept_job(&run.job, run.units, Some(attempt));
-            self.request_pass();
+            self.request_scheduling_pass();
             receiver.await.ok()
         } else {
             let now = Instant::now();
@@ -165,7 +165,7 @@ impl Balancer {
         }
         last_received.1 = last_received.1.max(request_number.unwrap_or(0));
         self.peers.borrow_mut()[from].apply_report(report, Instant::now());
-        self.request_pass();
+        self.request_scheduling_pass();
     }
 
     /// Returns a report of this node's load, addressed to the node with index `recipient`.
@@ -194,13 +194,13 @@ impl Balancer {
             self.cx.spawn(async move {
                 sleep_until(end).await;
                 balancer.worker.finish_job(&job);
-                balancer.request_pass();
+                balancer.request_scheduling_pass();
             });
         }
     }
 
     /// Requests a scheduling pass, which runs after the current task yields.
-    pub(crate) fn request_pass(&self) {
+    pub(crate) fn request_scheduling_pass(&self) {
         self.next_pass_at.set(Some(Instant::now()));
         self.pass_requested.notify_one();
     }
@@ -330,7 +330,7 @@ impl Balancer {
     }
 
     /// Waits until the next scheduling pass is due.
-    pub(crate) async fn wait_for_next_pass(&self) {
+    pub(crate) async fn wait_for_scheduling_pass(&self) {
         loop {
             let next_pass_at = self.next_pass_at.get();
             // Return at once if the pass is due, because `sleep_until` would round up to the next millisecond.

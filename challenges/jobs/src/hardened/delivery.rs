@@ -29,7 +29,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(3600);
 impl Refusal {
     pub(crate) fn outcome(self) -> Outcome {
         Outcome::Refused {
-            withdrawn: self == Refusal::Withdrawn,
+            withdrawn: self == Refusal::Canceled,
         }
     }
 }
@@ -38,7 +38,7 @@ impl Refusal {
 /// waiting jobs to nodes, and this function sends the jobs to those nodes.
 pub async fn run(balancer: &Rc<Balancer>) {
     loop {
-        balancer.wait_for_next_pass().await;
+        balancer.wait_for_scheduling_pass().await;
         for assignment in balancer.assign_waiting_jobs() {
             dispatch(balancer, assignment);
         }
@@ -92,7 +92,7 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
         this.peers.borrow_mut()[target].remove_outstanding(sequence_number);
         this.apply_attempt_result(job, attempt, target, mode, attempt_result)
             .await;
-        this.request_pass();
+        this.request_scheduling_pass();
     });
 }
 
@@ -144,7 +144,7 @@ fn run_locally(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
             Ok(()) => this.intake.borrow_mut().complete_job(&job.id, own_index),
             Err(_) => drop(this.intake.borrow_mut().remove_job(&job.id)),
         }
-        this.request_pass();
+        this.request_scheduling_pass();
     });
 }
 

@@ -73,7 +73,7 @@ impl Health {
     }
 
     /// Counts one more overdue job if `is_overdue` is true, and one fewer if it is false.
-    pub fn set_overdue(&mut self, is_overdue: bool) {
+    pub fn update_overdue_count(&mut self, is_overdue: bool) {
         if is_overdue {
             self.overdue_jobs += 1;
         } else {
@@ -113,9 +113,9 @@ mod tests {
     #[test]
     fn worker_with_an_overdue_job_is_not_usable() {
         let mut health = Health::default();
-        health.set_overdue(true);
+        health.update_overdue_count(true);
         assert!(!health.is_usable(0));
-        health.set_overdue(false);
+        health.update_overdue_count(false);
         assert!(health.is_usable(0));
     }
 }

@@ -60,14 +60,18 @@ struct OverdueGuard<'a>(&'a Balancer, usize);
 
 impl<'a> OverdueGuard<'a> {
     fn new(balancer: &'a Balancer, node: usize) -> Self {
-        balancer.peers.borrow_mut()[node].health.set_overdue(true);
+        balancer.peers.borrow_mut()[node]
+            .health
+            .update_overdue_count(true);
         Self(balancer, node)
     }
 }
 
 impl Drop for OverdueGuard<'_> {
     fn drop(&mut self) {
-        self.0.peers.borrow_mut()[self.1].health.set_overdue(false);
+        self.0.peers.borrow_mut()[self.1]
+            .health
+            .update_overdue_count(false);
     }
 }
 

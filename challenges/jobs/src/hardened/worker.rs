@@ -39,7 +39,7 @@ pub enum Refusal {
     /// No slot is free.
     Busy,
     /// The sender has canceled this attempt.
-    Withdrawn,
+    Canceled,
 }
 
 /// The part of a node that runs jobs. Each of its slots runs one job at a time.
@@ -148,7 +148,7 @@ impl Worker {
                 return Ok(receiver);
             }
             JobStatus::Held(_) => {}
-            JobStatus::Absent if self.is_canceled(job, attempt) => return Err(Refusal::Withdrawn),
+            JobStatus::Absent if self.is_canceled(job, attempt) => return Err(Refusal::Canceled),
             JobStatus::Absent => {
                 let free_at = self.free_at(now).first().copied();
                 let is_free = free_at.is_some_and(|free_at| free_at <= now + ARRIVAL_TOLERANCE);

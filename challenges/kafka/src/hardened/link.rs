@@ -49,7 +49,7 @@ pub struct Link {
     /// The keys for which this node has learned a committed offset from a third node. The third node may crash before
     /// it tells the peer, so this node relays the offsets. They are piggybacked on the next message that requests an
     /// acknowledgement.
-    pub relayed_offsets: BTreeSet<Rc<str>>,
+    pub offset_keys_to_relay: BTreeSet<Rc<str>>,
     /// The shards (groups of keys) for which the peer may have outdated information about the leader and the replicas.
     pub stale_leaderships: BTreeSet<usize>,
     /// The number of the latest outgoing message that requested an acknowledgement.
@@ -80,7 +80,7 @@ impl Link {
             highest_received: 0,
             unacked_offsets: BTreeMap::new(),
             offsets_retry: RetryTimer::default(),
-            relayed_offsets: BTreeSet::new(),
+            offset_keys_to_relay: BTreeSet::new(),
             stale_leaderships: BTreeSet::new(),
             latest_number: 0,
             unacked_messages: VecDeque::new(),
@@ -108,7 +108,7 @@ impl Link {
     }
 
     /// Schedules a message to be sent no later than `deadline`.
-    pub fn send_by(&mut self, deadline: Instant) {
+    pub fn schedule_send_by(&mut self, deadline: Instant) {
         self.send_at = Some(
             self.send_at
                 .map_or(deadline, |scheduled_at| scheduled_at.min(deadline)),
@@ -116,8 +116,8 @@ impl Link {
     }
 
     /// Schedules a message to be sent no later than `send_at`. The message asks the peer to reply by `reply_deadline`.
-    pub fn request_by(&mut self, send_at: Instant, reply_deadline: Instant) {
-        self.send_by(send_at);
+    pub fn schedule_request_by(&mut self, send_at: Instant, reply_deadline: Instant) {
+        self.schedule_send_by(send_at);
         self.reply_deadline = Some(
             self.reply_deadline
                 .map_or(reply_deadline, |at| at.min(reply_deadline)),
@@ -131,16 +131,16 @@ impl Link {
         let is_busy = self.last_request_at.is_some_and(|at| now - at < 4 * budget);
         self.last_request_at = Some(now);
         if is_busy {
-            self.request_by(now + budget / 2, now + budget);
+            self.schedule_request_by(now + budget / 2, now + budget);
         } else {
-            self.request_by(now, now);
+            self.schedule_request_by(now, now);
         }
     }
 
     /// Schedules the reply to a request from the peer. The reply is sent within `budget`.
     pub fn reply_within(&mut self, budget: Duration, now: Instant) {
         self.last_request_at = Some(now);
-        self.send_by(now + budget);
+        self.schedule_send_by(now + budget);
     }
 
     /// Records an incoming message. `number` is the message's own number, which is present only if the peer requests an
@@ -149,7 +149,7 @@ impl Link {
         if let Some(number) = number {
             self.highest_received = self.highest_received.max(number);
             self.owes_ack = true;
-            self.send_by(now + BACKGROUND_SEND_DELAY);
+            self.schedule_send_by(now + BACKGROUND_SEND_DELAY);
         }
         let acked_count = self
             .unacked_messages

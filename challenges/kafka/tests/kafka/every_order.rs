@@ -19,7 +19,7 @@ fn logs_stay_consistent_under_every_schedule() {
     let scope = Scope::new();
     // The scope limits which schedules are explored. Long test runs, such as `make sim`, also allow one timeout per
     // schedule.
-    let scope = scope.or_in_sim(|scope| scope.timeouts(1));
+    let scope = scope.in_long_runs(|scope| scope.timeouts(1));
     let exploration = explore(&scope, |schedule| {
         // `budget` is the maximum delay that batching may add, so zero disables batching.
         let settings = Settings {

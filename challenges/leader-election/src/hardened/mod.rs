@@ -126,7 +126,7 @@ impl Lease {
     fn report_state(&self, cx: &Context) {
         let elector = self.elector.borrow();
         let leader = elector.leader(self.clock.now());
-        crate::show(cx, leader, elector.term(), elector.is_candidate());
+        crate::report_election_state(cx, leader, elector.term(), elector.is_candidate());
     }
 
     async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {

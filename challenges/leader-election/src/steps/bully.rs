@@ -16,7 +16,7 @@ use glomers::prelude::*;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-use crate::{Term, next_wall_clock_term, positions};
+use crate::{Term, next_wall_clock_term, positions_by_node};
 
 /// The interval between the coordinator's heartbeats.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
@@ -95,7 +95,7 @@ impl Bully {
     /// Creates a node that begins an election as soon as [`run`](Self::run) starts. The algorithm requires an election
     /// whenever a node restarts.
     pub fn new(cx: &Context) -> Self {
-        let positions = positions(cx);
+        let positions = positions_by_node(cx);
         Self {
             position: positions[cx.id()],
             positions,
@@ -178,7 +178,7 @@ impl Bully {
             };
             let is_electing = leader.is_none();
             // Report this node's role for visualizations of the run.
-            crate::show(cx, leader, term, is_electing);
+            crate::report_election_state(cx, leader, term, is_electing);
             tokio::select! {
                 biased;
                 () = self.state_changed.notified() => {}

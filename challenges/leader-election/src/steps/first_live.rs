@@ -109,7 +109,7 @@ impl FirstLive {
             let leader_term = leader.as_ref().map_or(0, |(_, term)| *term);
             // Report this node's role for visualizations of the run. The last argument says whether an election is in
             // progress, and this algorithm has no elections.
-            crate::show(cx, leader, leader_term, false);
+            crate::report_election_state(cx, leader, leader_term, false);
             for peer in cx.peers() {
                 cx.send(peer, &Outgoing::FirstLive(Heartbeat { term }));
             }

@@ -27,7 +27,7 @@ fn run(seed: Seed, factor: f64) -> Run {
         disks: raft::Disks::default(),
         clock_rates: vec![1.0 / factor],
     };
-    let partition = LeaderNemesis::new(LeaderFault::Cut, &claim).between(secs(2), secs(6));
+    let partition = LeaderNemesis::new(LeaderFault::Isolate, &claim).between(secs(2), secs(6));
     Simulation::new(seed)
         .nodes(3, node_factory(Strategy::Lease, options, &claim))
         .latency(Latency::constant(ms(0)))

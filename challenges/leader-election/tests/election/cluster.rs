@@ -117,7 +117,7 @@ pub fn analysis(run: &Run) -> &LeaderElectionAnalysis {
 }
 
 /// Returns how many messages the average node sent to other nodes per second.
-pub fn messages_per_node_second(run: &Run, node_count: usize) -> f64 {
+pub fn messages_per_node_per_second(run: &Run, node_count: usize) -> f64 {
     run.journal().servers.sent as f64 / node_count as f64 / run.virtual_time().as_secs_f64()
 }
 
@@ -127,7 +127,7 @@ pub enum LeaderFault {
     Kill,
     Pause,
     /// Partitions the leader from all other nodes, in both directions.
-    Cut,
+    Isolate,
 }
 
 /// Injects a fault into the node that most recently claimed to be the leader.
@@ -203,8 +203,8 @@ impl Fault for LeaderNemesis {
                 cx.actions.extend(node.map(Action::Pause));
                 ("pause", node_state_value(cx, node, "paused"))
             }
-            (LeaderFault::Cut, Some(node)) => ("start-partition", self.isolate(node, cx)),
-            (LeaderFault::Cut, None) => ("start-partition", Value::Nil),
+            (LeaderFault::Isolate, Some(node)) => ("start-partition", self.isolate(node, cx)),
+            (LeaderFault::Isolate, None) => ("start-partition", Value::Nil),
         };
         let request = Value::keyword("leader");
         FaultRecord { f, request, result }
@@ -221,7 +221,7 @@ impl Fault for LeaderNemesis {
                 cx.actions.extend(node.map(Action::Resume));
                 ("resume", node_state_value(cx, node, "resumed"))
             }
-            LeaderFault::Cut => {
+            LeaderFault::Isolate => {
                 if let Some(partition_id) = self.partition_id.take() {
                     cx.faults.borrow_mut().remove(partition_id);
                 }
@@ -236,7 +236,7 @@ impl Fault for LeaderNemesis {
         match self.fault {
             LeaderFault::Kill => "kill the leader",
             LeaderFault::Pause => "pause the leader",
-            LeaderFault::Cut => "cut the leader off",
+            LeaderFault::Isolate => "cut the leader off",
         }
         .to_owned()
     }

@@ -11,7 +11,7 @@ use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 use glomers::prelude::Value;
 
 use crate::cluster::{
-    LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_second,
+    LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_per_second,
 };
 
 #[test]
@@ -20,7 +20,7 @@ fn fault_free_cluster_meets_message_rate_target() {
         let (simulation, _) = cluster(seed, Strategy::Lease, 5);
         let run = simulation.run(load(5).time_limit(secs(60)));
         run.assert_valid();
-        let message_rate = messages_per_node_second(&run, 5);
+        let message_rate = messages_per_node_per_second(&run, 5);
         assert!(message_rate <= 2.0, "{message_rate}");
     });
 }

@@ -12,7 +12,7 @@ use crate::cluster::{LatestClaim, LeaseOptions, Strategy, node_factory};
 #[test]
 fn no_schedule_causes_split_brain() {
     let scope = Scope::new().shared_clock().warm_up(secs(2)).timeouts(2);
-    let scope = scope.or_in_sim(|scope| scope.losses(1));
+    let scope = scope.in_long_runs(|scope| scope.losses(1));
     let exploration = explore(&scope, |schedule| {
         let options = LeaseOptions {
             disks: Disks::default(),

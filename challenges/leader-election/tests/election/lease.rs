@@ -69,7 +69,7 @@ fn paused_leader_does_not_cause_split_brain() {
 #[test]
 fn isolated_leader_steps_down_before_failover() {
     assert_lease_survives(
-        |claim| vec![LeaderNemesis::new(LeaderFault::Cut, claim).every(secs(2))],
+        |claim| vec![LeaderNemesis::new(LeaderFault::Isolate, claim).every(secs(2))],
         |run| run.net().dropped > 0 && analysis(run).tenures().len() > 2,
     );
 }

@@ -60,18 +60,24 @@ fn crashed_leader_is_replaced() {
 
 #[test]
 fn partition_causes_split_brain_in_bully_strategy() {
-    assert!(causes_split_brain(Strategy::Bully, LeaderFault::Cut));
+    assert!(causes_split_brain(Strategy::Bully, LeaderFault::Isolate));
 }
 
 #[test]
 fn partition_or_pause_causes_split_brain_in_first_live_strategy() {
-    assert!(causes_split_brain(Strategy::FirstLive, LeaderFault::Cut));
+    assert!(causes_split_brain(
+        Strategy::FirstLive,
+        LeaderFault::Isolate
+    ));
     assert!(causes_split_brain(Strategy::FirstLive, LeaderFault::Pause));
 }
 
 #[test]
 fn majority_strategy_tolerates_partition_but_not_pause() {
-    assert!(!causes_split_brain(Strategy::Majority, LeaderFault::Cut));
+    assert!(!causes_split_brain(
+        Strategy::Majority,
+        LeaderFault::Isolate
+    ));
     assert!(causes_split_brain(Strategy::Majority, LeaderFault::Pause));
 }
 
@@ -98,6 +104,6 @@ fn one_way_partition_causes_split_brain_in_majority_strategy() {
 
 #[test]
 fn lease_strategy_tolerates_partition_and_pause() {
-    assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Cut));
+    assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Isolate));
     assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Pause));
 }

@@ -39,7 +39,7 @@ pub fn options() -> Options {
 }
 
 /// Returns a node factory. The nodes' disks survive restarts.
-pub fn nodes(
+pub fn node_factory(
     disks: &Disks,
     options: Options,
 ) -> impl Fn(&Context) -> Result<LinKv> + Clone + use<> {
@@ -53,7 +53,7 @@ pub fn nodes(
 /// Returns a simulation of `node_count` nodes with the given disks and a latency of [`LATENCY`].
 pub fn cluster(seed: Seed, node_count: usize, disks: &Disks) -> Simulation {
     Simulation::new(seed)
-        .nodes(node_count, nodes(disks, options()))
+        .nodes(node_count, node_factory(disks, options()))
         .latency(Latency::constant(LATENCY))
 }
 

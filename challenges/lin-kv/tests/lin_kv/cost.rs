@@ -8,7 +8,7 @@ use eddy_bench::seed::Seed;
 use eddy_bench::simulation::{Run, Simulation, for_each_seed, ms, secs};
 use raft::Disks;
 
-use crate::cluster::{answered_fraction, latencies, load, node_of, nodes, options};
+use crate::cluster::{answered_fraction, latencies, load, node_factory, node_of, options};
 
 /// The one-way latency between nodes. The value is high enough to make other delays negligible.
 const LATENCY: Duration = ms(50);
@@ -34,7 +34,7 @@ const ELECTION_DEADLINE: Duration = secs(2);
 /// Runs a load so light that most operations do not overlap. Disk writes are instant.
 fn run_light_load(seed: Seed, node_count: usize) -> Run {
     let run = Simulation::new(seed)
-        .nodes(node_count, nodes(&Disks::default(), options()))
+        .nodes(node_count, node_factory(&Disks::default(), options()))
         .latency(Latency::constant(LATENCY))
         // For each key, the workload needs two clients per node, and one of the two only reads. Run exactly that many
         // clients, so that they all share one key.

@@ -9,8 +9,8 @@ use raft::Disks;
 use tokio::time::sleep;
 
 use crate::cluster::{
-    LATENCY, MAX_RECOVERY_TIME, SYNC_TIME, assert_recovered, cluster, latencies, load, nodes,
-    options,
+    LATENCY, MAX_RECOVERY_TIME, SYNC_TIME, assert_recovered, cluster, latencies, load,
+    node_factory, options,
 };
 
 /// The leader persists an entry before sending it, and a follower persists it before replying. A change (a write or a
@@ -22,7 +22,7 @@ fn change_is_acknowledged_after_two_syncs() {
         let sync_time = ms(30);
         for (node_count, sync_count) in [(1, 1), (3, 2)] {
             let run = Simulation::new(seed)
-                .nodes(node_count, nodes(&Disks::new(sync_time), options()))
+                .nodes(node_count, node_factory(&Disks::new(sync_time), options()))
                 .run(load(node_count).concurrency(2 * node_count).rate(10.0));
             run.assert_valid();
             // The sorted latencies of the operations of type `f`. Operations in the first `MAX_RECOVERY_TIME` of the
@@ -52,7 +52,7 @@ fn slow_disks_do_not_depose_the_leader() {
             // Raise the request timeout, because each request waits for several slow syncs.
             options.request_timeout = secs(8);
             let run = Simulation::new(seed)
-                .nodes(3, nodes(&disks, options))
+                .nodes(3, node_factory(&disks, options))
                 .latency(Latency::constant(LATENCY))
                 .script(async move |_| {
                     sleep(secs(3)).await;

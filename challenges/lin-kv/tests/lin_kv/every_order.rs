@@ -5,7 +5,7 @@ use eddy_bench::simulation::{Load, ms};
 use eddy_bench::workload;
 use raft::Disks;
 
-use crate::cluster::{nodes, options};
+use crate::cluster::{node_factory, options};
 
 /// How long three nodes need to elect their first leader. This assumes the short Raft timeouts of the test below, which
 /// are about a tenth of the defaults.
@@ -16,7 +16,7 @@ const ELECTION_TIME: std::time::Duration = ms(90);
 #[test]
 fn write_and_read_are_linearizable_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);
-    let scope = scope.or_in_sim(|scope| scope.duplicates(1));
+    let scope = scope.in_long_runs(|scope| scope.duplicates(1));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::LinKv)
             .client(0, ["write [0 1]"])
@@ -24,7 +24,7 @@ fn write_and_read_are_linearizable_in_every_schedule() {
         let mut options = options();
         options.raft.election_timeout = ms(30)..ms(60);
         options.raft.heartbeat_interval = ms(10);
-        let nodes = nodes(&Disks::default(), options);
+        let nodes = node_factory(&Disks::default(), options);
         schedule
             .simulation()
             .nodes(3, nodes)

@@ -20,7 +20,7 @@ use tokio::time::sleep;
 
 use crate::cluster::{
     FAULT_FREE_TAIL, SYNC_TIME, TIME_LIMIT, answered_fraction, assert_recovered, cluster, load,
-    node_of, nodes, operations, options, print_metrics, run_with_faults,
+    node_factory, node_of, operations, options, print_metrics, run_with_faults,
 };
 
 /// Cuts each link once in each direction, in random order. Two cuts are active at a time.
@@ -114,7 +114,7 @@ fn combined_faults_preserve_linearizability() {
         options.log_bytes_min = 10_000;
         options.raft.message_bytes_max = 1_000;
         let run = Simulation::new(seed)
-            .nodes(5, nodes(&disks, options))
+            .nodes(5, node_factory(&disks, options))
             .latency(Latency::exponential(ms(10)))
             .nemesis(Kill::of(Target::Minority).every(secs(2)))
             .nemesis(Pause::one().every(secs(2)))

@@ -9,7 +9,7 @@ use glomers::{Context, Result};
 use lin_kv::LinKv;
 use raft::{Disks, MemoryDisk};
 
-use crate::cluster::{answered_fraction, nodes, options};
+use crate::cluster::{answered_fraction, node_factory, options};
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
     assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
@@ -60,7 +60,7 @@ fn follower_catches_up_by_snapshot_under_steady_writes() {
     options.log_bytes_min = 0;
     options.raft.message_bytes_max = 20;
     let run = Simulation::new(1)
-        .nodes(3, nodes(&Disks::default(), options))
+        .nodes(3, node_factory(&Disks::default(), options))
         .latency(Latency::constant(ms(20)))
         .nemesis(Kill::of(Target::Node(2)).between(secs(2), secs(4)))
         .run(load().rate(100.0).time_limit(secs(12)));

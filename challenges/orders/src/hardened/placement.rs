@@ -38,7 +38,7 @@ impl Placement {
     }
 
     /// Returns the number of shards.
-    pub(crate) fn shards(&self) -> u32 {
+    pub(crate) fn shard_count(&self) -> u32 {
         self.shards
     }
 

@@ -35,7 +35,7 @@ fn run(schedule: &Schedule, shard_count: u32, load: Load) {
 fn last_item_is_sold_once_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME);
     // The long test suite (`make sim`) also allows one crash per schedule.
-    let scope = scope.or_in_sim(|scope| scope.crashes(1));
+    let scope = scope.in_long_runs(|scope| scope.crashes(1));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::Orders)
             .client(0, [RESTOCKS[0], r#"order {:order "o0" :lines [["p0" 1]]}"#])
@@ -51,7 +51,7 @@ fn last_item_is_sold_once_in_every_schedule() {
 fn order_is_atomic_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);
     // The long test suite (`make sim`) also allows one timeout per schedule.
-    let scope = scope.or_in_sim(|scope| scope.timeouts(1));
+    let scope = scope.in_long_runs(|scope| scope.timeouts(1));
     let exploration = explore(&scope, |schedule| {
         let cross_shard_order = r#"order {:order "o0" :lines [["p0" 1] ["p1" 1]]}"#;
         let load =

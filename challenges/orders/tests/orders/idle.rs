@@ -44,7 +44,7 @@ impl Storage {
         let shards = read_log(&self.disks, node);
         shards
             .values()
-            .map(|summary: &ShardSummary| summary.records)
+            .map(|summary: &ShardSummary| summary.shop_record_count)
             .sum()
     }
 }

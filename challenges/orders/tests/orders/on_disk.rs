@@ -15,9 +15,9 @@ pub struct ShardSummary {
     /// Number of entries after the snapshot.
     pub entries_after_snapshot: u64,
     /// Number of entries that the snapshot covers but that are still in the log.
-    pub entries_before_snapshot: u64,
+    pub entries_covered_by_snapshot: u64,
     /// Number of shop records (customer orders and restocking requests) in the snapshot.
-    pub records: usize,
+    pub shop_record_count: usize,
 }
 
 /// A log record in the format that nodes write.
@@ -43,10 +43,10 @@ pub fn read_log(disks: &Disks, node: &str) -> BTreeMap<ShardId, ShardSummary> {
             Record::Snapshot(snapshot) => {
                 let state: Shard = serde_json::from_str(&snapshot.data).expect("a shard");
                 shard.snapshot_index = snapshot.last_included_index;
-                shard.records = state.record_count();
+                shard.shop_record_count = state.record_count();
             }
             Record::Entry(entry) if entry.index <= shard.snapshot_index => {
-                shard.entries_before_snapshot += 1
+                shard.entries_covered_by_snapshot += 1
             }
             Record::Entry(_) => shard.entries_after_snapshot += 1,
             Record::Term { .. } => {}

@@ -27,7 +27,7 @@ fn restart_replays_only_post_snapshot_entries() {
         let sum = |count: fn(&ShardSummary) -> u64| shards.values().map(count).sum::<u64>();
         let (covered_entries, covered_entries_in_log, newer_entries) = (
             sum(|summary| summary.snapshot_index),
-            sum(|summary| summary.entries_before_snapshot),
+            sum(|summary| summary.entries_covered_by_snapshot),
             sum(|summary| summary.entries_after_snapshot),
         );
         assert_eq!(

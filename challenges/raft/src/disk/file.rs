@@ -42,7 +42,7 @@ impl FileDisk {
         let path = dir.path().join("raft.log");
         // A node creates its log before any other file. If only other files exist, the log has been lost.
         if !path.try_exists().map_err(|e| with_path(&path, &e))?
-            && let Some(other_file) = dir.any_file()?
+            && let Some(other_file) = dir.find_any_file()?
         {
             let text = format!(
                 "{} is missing, although {} exists: refusing to start, since votes or entries may be missing. {NODE_REPLACEMENT_HINT}",

@@ -48,7 +48,7 @@ impl NodeDir {
     }
 
     /// Returns the path of an arbitrary file in the directory, or `None` if the directory contains no files.
-    pub(super) fn any_file(&self) -> io::Result<Option<PathBuf>> {
+    pub(super) fn find_any_file(&self) -> io::Result<Option<PathBuf>> {
         for entry in fs::read_dir(&self.path).map_err(|e| with_path(&self.path, &e))? {
             let path = entry?.path();
             if path.is_file() {

@@ -113,7 +113,7 @@ impl<C: Command> Raft<C> {
         }
         let id = self.id.clone();
         self.persist_term(self.current_term() + 1, Some(&id));
-        self.matched_index = 0;
+        self.own_match_index = 0;
         self.incoming_snapshot = None;
         self.role = Role::Candidate(Candidate {
             asked_servers: BTreeSet::new(),
@@ -202,7 +202,7 @@ impl<C: Command> Raft<C> {
     pub(super) fn become_follower(&mut self, term: Term) {
         if term > self.current_term() {
             self.persist_term(term, None);
-            self.matched_index = 0;
+            self.own_match_index = 0;
         }
         if !matches!(self.role, Role::Follower) {
             self.reset_election_deadline();

@@ -24,7 +24,7 @@ pub(super) struct DurableState {
     term: Term,
     /// The durable log matches the leader's log up to this index. The match holds throughout `term`, because a leader
     /// only appends to its log.
-    matched_index: Index,
+    own_match_index: Index,
 }
 
 impl<C: Command> Raft<C> {
@@ -72,7 +72,7 @@ impl<C: Command> Raft<C> {
         self.delayed_reply = None;
         let next = DurableState {
             term: self.current_term(),
-            matched_index: self.matched_index,
+            own_match_index: self.own_match_index,
         };
         self.durable_state = std::mem::replace(&mut self.pending_durable_state, next);
     }
@@ -82,7 +82,7 @@ impl<C: Command> Raft<C> {
     pub(super) fn reply_to_append_entries(&mut self, to: &NodeId, outcome: Appended, round: u64) {
         let is_durable = match outcome {
             Appended::Matched(index) => {
-                self.is_term_durable() && index <= self.durable_state.matched_index
+                self.is_term_durable() && index <= self.durable_state.own_match_index
             }
             Appended::Conflict { .. } => false,
         };
@@ -104,7 +104,7 @@ impl<C: Command> Raft<C> {
             return;
         }
         if let Some((leader, round)) = self.delayed_reply.take() {
-            let outcome = Appended::Matched(self.durable_state.matched_index);
+            let outcome = Appended::Matched(self.durable_state.own_match_index);
             self.send_during_write(&leader, Rpc::AppendEntriesReply { outcome, round });
         }
     }

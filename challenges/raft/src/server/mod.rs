@@ -150,7 +150,7 @@ pub struct Raft<C> {
     /// The leader of the current term, or `None` if the leader is not yet known.
     leader_id: Option<NodeId>,
     /// On a follower, the log is known to match the current leader's log up to this index.
-    matched_index: Index,
+    own_match_index: Index,
     /// Time of the last message from the leader.
     last_leader_contact_at: Option<Duration>,
     election_deadline: Duration,
@@ -204,7 +204,7 @@ impl<C: Command> Raft<C> {
             last_applied: last_included_index,
             role: Role::Follower,
             leader_id: None,
-            matched_index: 0,
+            own_match_index: 0,
             last_leader_contact_at: None,
             election_deadline: Duration::ZERO,
             incoming_snapshot: None,

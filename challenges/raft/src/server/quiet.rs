@@ -20,7 +20,7 @@ impl<C: Command> Raft<C> {
         let last_index = self.log().last_index();
         let is_in_sync = match &self.role {
             Role::Candidate(_) => false,
-            Role::Follower => self.leader_id.is_some() && self.matched_index == last_index,
+            Role::Follower => self.leader_id.is_some() && self.own_match_index == last_index,
             Role::Leader(leader) => {
                 let mut followers = leader.followers.values();
                 leader.reads.is_empty()

@@ -71,11 +71,11 @@ impl<C: Command> Raft<C> {
     }
 
     /// Handles the leader's reply to a `ReadIndex` request. The reply implies that the leader's log is committed up to
-    /// `index`. This follower's log may differ from the leader's beyond `matched_index`, so the follower commits only
+    /// `index`. This follower's log may differ from the leader's beyond `own_match_index`, so the follower commits only
     /// up to the smaller of the two indexes.
     pub(super) fn handle_read_index_reply(&mut self, id: ReadId, index: Index) {
         if !self.is_leader() {
-            self.commit_to(index.min(self.matched_index));
+            self.commit_to(index.min(self.own_match_index));
             self.output.reads.push((id, index));
         }
     }

@@ -12,7 +12,7 @@
 //! which the two logs match.
 //!
 //! The leader stores that index in each follower's `match_index`. A follower also tracks how far its own log matches
-//! the leader's log, in `self.matched_index`.
+//! the leader's log, in `self.own_match_index`.
 
 use glomers::NodeId;
 
@@ -218,9 +218,9 @@ impl<C: Command> Raft<C> {
         // The entries in this server's snapshot also match the leader's log. They are committed, and a leader has every
         // committed entry.
         let match_index = last_new_index.max(self.log().last_included_index());
-        self.matched_index = self.matched_index.max(match_index);
+        self.own_match_index = self.own_match_index.max(match_index);
         // 5. Adopt the leader's commit index, but only as far as the logs are known to match.
-        self.commit_to(leader_commit.min(self.matched_index));
+        self.commit_to(leader_commit.min(self.own_match_index));
         self.commit_with_leader();
         Appended::Matched(match_index)
     }
@@ -232,8 +232,8 @@ impl<C: Command> Raft<C> {
     /// term is therefore committed, even if the leader does not know it yet (§5.3, §5.4.2). The follower can then reply
     /// to its client without waiting for another message from the leader.
     ///
-    /// This method commits only up to `matched_index`, because the leader may lack this follower's later entries. The
-    /// leader still has every entry up to `matched_index`: that index advances only on messages of the current term,
+    /// This method commits only up to `own_match_index`, because the leader may lack this follower's later entries. The
+    /// leader still has every entry up to `own_match_index`: that index advances only on messages of the current term,
     /// and the leader's log only grows during a term.
     ///
     /// Because a follower can commit first, a client may see the result of an entry before the leader's `commit_index`
@@ -241,9 +241,9 @@ impl<C: Command> Raft<C> {
     fn commit_with_leader(&mut self) {
         let leader_id = self.leader_id.as_ref();
         if leader_id.is_some_and(|leader| self.are_majority(leader, &self.id))
-            && self.log().term_at(self.matched_index) == Some(self.current_term())
+            && self.log().term_at(self.own_match_index) == Some(self.current_term())
         {
-            self.commit_to(self.matched_index);
+            self.commit_to(self.own_match_index);
         }
     }
 }

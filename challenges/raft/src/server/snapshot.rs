@@ -188,7 +188,7 @@ impl<C: Command> Raft<C> {
         let (last_included_index, last_included_term) = last_included;
         // This server has already committed the snapshot's entries, so report the snapshot as installed.
         if last_included_index <= self.commit_index {
-            self.matched_index = self.matched_index.max(last_included_index);
+            self.own_match_index = self.own_match_index.max(last_included_index);
             return (0, true);
         }
         let mut incoming_snapshot = match self.incoming_snapshot.take() {
@@ -222,7 +222,7 @@ impl<C: Command> Raft<C> {
     fn restore_snapshot(&mut self, snapshot: Snapshot) {
         let last_included_index = snapshot.last_included_index;
         self.persist(Record::Snapshot(snapshot.clone()));
-        self.matched_index = self.matched_index.max(last_included_index);
+        self.own_match_index = self.own_match_index.max(last_included_index);
         self.commit_to(last_included_index);
         self.last_applied = last_included_index;
         self.output.snapshot = Some(snapshot);

@@ -9,7 +9,7 @@ use glomers::Context;
 use txn_rw_register::Variant;
 
 use crate::checks::{final_state, find_fractured_reads, find_write_cycle};
-use crate::load::{assert_model, txn_load};
+use crate::load::{assert_checker_accepts, txn_load};
 use crate::mutants::DirtyWrites;
 use crate::transaction::Transactions;
 
@@ -33,7 +33,7 @@ fn partial_transactions_are_detected() {
             .run(load);
         run.assert_valid();
         // The workload's checker also accepts the run as read atomic.
-        assert_model(&run, "read-atomic");
+        assert_checker_accepts(&run, "read-atomic");
         assert_ne!(
             find_fractured_reads(&Transactions::from_history(run.history())),
             [""; 0]

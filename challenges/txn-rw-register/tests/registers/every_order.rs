@@ -12,7 +12,7 @@ use txn_rw_register::Registers;
 fn reads_are_atomic_in_every_schedule() {
     // Each schedule may contain one timeout. Long test runs, such as `make sim`, allow two timeouts.
     let scope = Scope::new().timeouts(1);
-    let scope = scope.or_in_sim(|scope| scope.timeouts(2));
+    let scope = scope.in_long_runs(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
         let make_node = |cx: &Context| Registers::new(cx, ms(100));
         let load = Load::of(workload::TxnRwRegister)

@@ -37,7 +37,7 @@ pub fn analysis(run: &Run, model: &str) -> TxnAnalysis {
 }
 
 /// Asserts that the workload's checker finds no violation of the consistency model named `model`.
-pub fn assert_model(run: &Run, model: &str) {
+pub fn assert_checker_accepts(run: &Run, model: &str) {
     let analysis = analysis(run, model);
     let explanation = || analysis.explanation().unwrap_or_default();
     assert_eq!(
@@ -52,7 +52,7 @@ pub fn assert_model(run: &Run, model: &str) {
 /// the final state of the registers.
 pub fn assert_read_atomic(run: &Run) -> (Transactions, FinalState) {
     run.assert_valid();
-    assert_model(run, "read-atomic");
+    assert_checker_accepts(run, "read-atomic");
     let (transactions, state) = assert_no_partial_transactions(run);
     assert!(state.len() > 20, "hardly anything was written");
     (transactions, state)

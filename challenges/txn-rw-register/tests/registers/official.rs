@@ -6,7 +6,9 @@ use eddy_bench::seed::Seed;
 use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
 
 use crate::checks::find_lost_writes;
-use crate::load::{CLOCK_TOLERANCE, analysis, assert_model, assert_read_atomic, node, txn_load};
+use crate::load::{
+    CLOCK_TOLERANCE, analysis, assert_checker_accepts, assert_read_atomic, node, txn_load,
+};
 
 /// Runs the official load: two clients per node, and 1,000 transactions per second in total. `model` is the consistency
 /// model to check.
@@ -65,7 +67,7 @@ fn partition_affects_neither_availability_nor_atomicity() {
             assert!(run.net().dropped > 0, "the partition dropped no messages");
             assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
             // Each client always uses the same node in this test, so the session guarantees hold as well.
-            assert_model(&run, "strong-session-read-committed");
+            assert_checker_accepts(&run, "strong-session-read-committed");
             assert_eq!(
                 find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
                 [""; 0]

@@ -11,7 +11,8 @@ use txn_rw_register::Variant;
 
 use crate::checks::find_lost_writes;
 use crate::load::{
-    CLOCK_TOLERANCE, assert_model, assert_no_partial_transactions, assert_read_atomic, txn_load,
+    CLOCK_TOLERANCE, assert_checker_accepts, assert_no_partial_transactions, assert_read_atomic,
+    txn_load,
 };
 
 fn node(cx: &Context) -> AnyNode {
@@ -27,7 +28,7 @@ fn single_node_is_strictly_serializable() {
             .nodes(1, node)
             .run(load.time_limit(secs(3)));
         assert_read_atomic(&run);
-        assert_model(&run, "strict-serializable");
+        assert_checker_accepts(&run, "strict-serializable");
     });
 }
 

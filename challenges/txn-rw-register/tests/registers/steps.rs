@@ -7,7 +7,9 @@ use glomers::Context;
 use txn_rw_register::Variant;
 
 use crate::checks::{final_state, find_fractured_reads, find_lost_writes};
-use crate::load::{CLOCK_TOLERANCE, analysis, assert_model, assert_read_atomic, txn_load};
+use crate::load::{
+    CLOCK_TOLERANCE, analysis, assert_checker_accepts, assert_read_atomic, txn_load,
+};
 use crate::transaction::Transactions;
 
 /// Runs one step of the lesson in a simulation. Random latencies reorder the messages, and each transaction has up to
@@ -31,7 +33,7 @@ fn converges(run: &Run) -> bool {
 #[test]
 fn unreplicated_store_is_correct_on_one_node_and_diverges_on_two() {
     let single_node_run = run(Seed(1), 1, Variant::Local);
-    assert_model(&single_node_run, "strict-serializable");
+    assert_checker_accepts(&single_node_run, "strict-serializable");
     assert!(!converges(&run(Seed(1), 2, Variant::Local)));
 }
 
@@ -52,7 +54,7 @@ fn replicating_each_write_separately_exposes_partial_transactions() {
 fn replicating_write_sets_gives_read_committed_but_diverges() {
     for_seeds(1, |seed| {
         let run = run(seed, 3, Variant::WriteSets);
-        assert_model(&run, "read-committed");
+        assert_checker_accepts(&run, "read-committed");
         assert!(!converges(&run));
     });
 }

@@ -177,7 +177,7 @@ fn ids_sort_by_time_across_pauses() {
 fn ids_are_unique_under_every_schedule() {
     let scope = Scope::new().crashes(1);
     // Long test runs, such as `make sim`, allow two crashes.
-    let scope = scope.or_in_sim(|scope| scope.crashes(2));
+    let scope = scope.in_long_runs(|scope| scope.crashes(2));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::UniqueIds)
             .client(0, ["generate"; 2])

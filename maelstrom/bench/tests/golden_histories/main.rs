@@ -48,7 +48,7 @@ impl Recording {
             .unwrap();
         let mut settings = Settings {
             availability,
-            ..Settings::of_history(&*workload)
+            ..Settings::with_unknown_nodes(&*workload)
         };
         settings
             .options

@@ -48,7 +48,7 @@ fn interrupted_correct_run_has_unknown_verdict() {
         // runs here.
         for suite in ALL_SUITES {
             scope.spawn(|| {
-                let runs = suite.correct_runs().take(PROFILE_COUNT);
+                let runs = suite.runs_of_correct_version().take(PROFILE_COUNT);
                 runs.for_each(|run| assert_prefix_verdicts_are_unknown(suite, &run));
             });
         }

@@ -64,7 +64,7 @@ impl MutantSuite {
     }
 
     /// Runs the correct version once under each fault profile that the mutants use.
-    pub fn correct_runs(&self) -> impl Iterator<Item = Run> {
+    pub fn runs_of_correct_version(&self) -> impl Iterator<Item = Run> {
         let profiles: BTreeSet<FaultProfile> =
             self.mutants.iter().map(|mutant| mutant.profile).collect();
         profiles

@@ -129,7 +129,7 @@ async fn random_pause(cx: &Context) {
 }
 
 /// Returns the last value that the transaction writes to each register.
-fn last_writes(txn: &[MicroOp]) -> Registers {
+fn last_write_per_key(txn: &[MicroOp]) -> Registers {
     let writes = txn.iter().filter(|(function, ..)| *function == W);
     writes
         .filter_map(|&(_, key, value)| Some((key, value?)))

@@ -184,7 +184,7 @@ impl Element<'_> {
     fn outcome(&self) -> Outcome {
         // `last_present`, `last_absent` and `known` are optional history indices. `None` compares
         // less than any index.
-        if self.is_missed_at_end {
+        if self.is_missed_in_final_phase {
             Outcome::Lost
         } else if self.last_present > self.last_absent {
             Outcome::Stable

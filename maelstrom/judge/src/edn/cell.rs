@@ -235,7 +235,7 @@ impl Cells {
 
     /// Converts the cell's value to an integer. Unlike `Cell::as_int`, this also accepts whole-number floats and
     /// numeric strings.
-    pub fn as_integer(&self, cell: Cell) -> Option<i64> {
+    pub fn coerce_to_int(&self, cell: Cell) -> Option<i64> {
         let text = self.as_name(cell).map(str::trim);
         let parse_text = || text?.trim_start_matches(':').parse().ok();
         match self.as_full_value(cell) {

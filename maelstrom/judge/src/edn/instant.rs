@@ -27,14 +27,14 @@ impl Instant {
         let days = i128::from(days_since_1970(year, month, day));
         let seconds = days * 86_400 - i128::from(parse_offset_seconds(offset)?);
         Some(Instant(
-            seconds * NANOS_PER_SECOND + nanoseconds_of_day(time_of_day)?,
+            seconds * NANOS_PER_SECOND + parse_nanos_since_midnight(time_of_day)?,
         ))
     }
 }
 
 /// Parses a time of day such as `10:00:00.5`, and returns the nanoseconds since midnight. Shorter forms such as `10:00`
 /// and `10` are allowed, and empty text means midnight. Returns `None` if the text is not a time of day.
-pub(crate) fn nanoseconds_of_day(time_of_day: &str) -> Option<i128> {
+pub(crate) fn parse_nanos_since_midnight(time_of_day: &str) -> Option<i128> {
     let time_of_day = time_of_day.trim();
     if time_of_day.is_empty() {
         return Some(0);

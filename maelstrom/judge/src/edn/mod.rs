@@ -25,7 +25,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 pub(crate) use cell::{Cell, Cells};
-pub(crate) use instant::{Instant, nanoseconds_of_day};
+pub(crate) use instant::{Instant, parse_nanos_since_midnight};
 pub use integer::{BigInt, Int};
 pub use json::write_fields;
 pub(crate) use json::write_json_string;

@@ -23,7 +23,7 @@ impl Value {
     /// Formats the value for use in a sentence. Strings and keywords are printed without quotes or colons, `nil`
     /// becomes `nothing`, and an error such as `[:timeout "no reply"]` becomes `timeout: no reply`. Other values are
     /// printed in a JSON-like form: `{k1: [[3, 7]]}`.
-    pub fn words(&self) -> String {
+    pub fn to_prose(&self) -> String {
         match self {
             Value::Nil => "nothing".to_owned(),
             Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => text.to_string(),
@@ -36,6 +36,12 @@ impl Value {
                 text
             }
         }
+    }
+
+    /// Deprecated name of [`Self::to_prose`].
+    #[deprecated(since = "0.2.0", note = "renamed to `to_prose`")]
+    pub fn words(&self) -> String {
+        self.to_prose()
     }
 }
 
@@ -56,7 +62,7 @@ mod tests {
             ),
             ("[\"true\" \"x\"]", "[\"true\", x]"),
         ] {
-            assert_eq!(value(edn).words(), expected_text);
+            assert_eq!(value(edn).to_prose(), expected_text);
         }
     }
 }

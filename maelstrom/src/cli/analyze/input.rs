@@ -77,7 +77,7 @@ impl Input {
         let workload = resolve_workload(options, &path, record.as_ref(), workbench)?;
         let mut settings = match &record {
             Some(record) => record.settings(&*workload),
-            None => Settings::of_history(&*workload),
+            None => Settings::with_unknown_nodes(&*workload),
         };
         if options.availability.is_some() {
             settings.availability = options.availability;

@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use super::console::print;
 use crate::Workbench;
 use crate::check::Verdict;
-use crate::run::{FinishedRun, perform};
+use crate::run::{FinishedRun, perform_run};
 use crate::seed::Seed;
 use crate::spec::{Output, TestSpec, Verbosity};
 use eddy_bench::stderr::eprint_line;
@@ -85,7 +85,7 @@ pub(super) fn run(workbench: &Workbench) -> Result<u8> {
 fn test_node(name: &str, workbench: &Workbench) -> Result<FinishedRun> {
     let spec = demo_spec(name, workbench)?;
     eprint_line(format_args!("Running {name}; this takes about 15 s …"));
-    let finished = perform(&spec, SEED, Verbosity::Progress)?;
+    let finished = perform_run(&spec, SEED, Verbosity::Progress)?;
     finished.print(Output::Summary);
     Ok(finished)
 }

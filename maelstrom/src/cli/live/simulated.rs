@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::live::{RunParameters, RunRequest, serve_simulation};
-use crate::run::perform;
+use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
@@ -43,7 +43,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
     )?;
     // The Ctrl-C that ended the live session must not also interrupt the final run.
     interrupts.mark_handled();
-    let finished = perform(
+    let finished = perform_run(
         &spec_with_parameters(spec, &last_parameters),
         seed_of(&last_parameters),
         reporting.verbosity(),

@@ -10,7 +10,7 @@ use jiff::ZonedDateTime;
 use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
 use crate::Workbench;
 use crate::exit::{exit_code, usage_error};
-use crate::harness::{Challenge, Harness, RunPreferences};
+use crate::harness::{Challenge, HarnessChoice, RunPreferences};
 use crate::results::Bench;
 use crate::run::console::print;
 use crate::run::shrink;
@@ -38,7 +38,7 @@ pub(super) fn take_challenge_argument(
     let Some(name) = words.first() else {
         return Ok(None);
     };
-    let is_directly_after_test = command.first_word == name.as_str();
+    let is_directly_after_test = command.first_argument == name.as_str();
     if !is_directly_after_test && config.workload.is_some() {
         return Ok(None);
     }
@@ -91,7 +91,7 @@ pub(super) fn run(
         is_quiet: reporting.quiet,
         ..RunPreferences::default()
     };
-    let harness = Harness::choose(&tasks, preferences, workbench)?;
+    let harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
     if let Some(problem) = harness.ineffective_options().first() {
         return Err(usage_error(format_args!("{problem}: leave it out")));
     }
@@ -140,7 +140,7 @@ pub(super) fn run(
     // Shrinking reduces a failed run to a minimal example and reports the same failure again. So if a run is about to
     // be shrunk, omit its details here.
     report.print(seed_to_shrink.is_none().then_some(detail_index));
-    let cases = junit::cases(&results);
+    let cases = junit::suite_cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
     if let Some(seed) = seed_to_shrink.map(Seed) {
         if !shrink::shrink_simulated(

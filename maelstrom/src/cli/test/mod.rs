@@ -80,7 +80,7 @@ pub(super) struct TestCommand {
 
     /// The command-line argument that directly follows `test`, such as `3c` in `eddy test 3c`.
     #[arg(skip)]
-    pub first_word: OsString,
+    pub first_argument: OsString,
 }
 
 /// Hides the advanced options from `eddy test -h`, so that the short help fits on one screen. An option counts as

@@ -9,7 +9,7 @@ use eddy_bench::stderr::eprint_line;
 
 use crate::exit::EXIT_CRASH;
 use crate::run::housekeeping::{PreviousRuns, warn_if_store_is_large};
-use crate::spec::{TestConfig, stamps};
+use crate::spec::{TestConfig, program_and_argument_stamps};
 
 /// How often the watched files are polled. A change counts only after the files have been stable for this long, so that
 /// a partially written program does not run.
@@ -29,7 +29,7 @@ pub(super) fn run_on_every_change(
     let program = config.program();
     // A *stamp* consists of a file's size and modification time. The list starts with the program's stamp, followed by
     // one entry for each node argument.
-    let mut tested_stamps = stamps(config);
+    let mut tested_stamps = program_and_argument_stamps(config);
     let mut code = run_test()?;
     let mut previous_runs = PreviousRuns::default();
     // If a node argument is the path of a file, that file is watched too. However, the node itself may write to the
@@ -39,7 +39,11 @@ pub(super) fn run_on_every_change(
     while !interrupts.arrived() {
         previous_runs.delete_if_superseded();
         warn_if_store_is_large();
-        for (index, stamp) in stamps(config).into_iter().skip(1).enumerate() {
+        for (index, stamp) in program_and_argument_stamps(config)
+            .into_iter()
+            .skip(1)
+            .enumerate()
+        {
             let has_changed = stamp != tested_stamps[index + 1];
             if std::mem::replace(&mut changed_in_previous_test[index], has_changed) && has_changed {
                 let file = &config.node_args[index];
@@ -59,7 +63,8 @@ pub(super) fn run_on_every_change(
             if interrupts.arrived() {
                 return Ok(code);
             }
-            let previous_stamps = std::mem::replace(&mut latest_stamps, stamps(config));
+            let previous_stamps =
+                std::mem::replace(&mut latest_stamps, program_and_argument_stamps(config));
             if latest_stamps == previous_stamps
                 && latest_stamps != tested_stamps
                 && program.is_file()

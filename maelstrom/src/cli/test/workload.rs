@@ -9,7 +9,7 @@ use jiff::ZonedDateTime;
 use super::SHRINK_NEEDS_SIMULATION;
 use crate::Workbench;
 use crate::exit::{maelstrom_exit_code, usage_error};
-use crate::harness::{Harness, Purpose, RunPreferences, Task};
+use crate::harness::{HarnessChoice, Purpose, RunPreferences, Task};
 use crate::results::{Bench, RunResult};
 use crate::run::console::print;
 use crate::run::shrink;
@@ -67,7 +67,7 @@ pub(super) fn run(
             Purpose::Show(reporting.clone(), workbench.clone())
         },
     };
-    let harness = Harness::choose(&[task], preferences, workbench)?;
+    let harness = HarnessChoice::choose(&[task], preferences, workbench)?;
     // A *swarm* searches for a failure in many short random runs. If real time was chosen automatically for a swarm,
     // tell the user why. There is only one job, because there is only one task.
     if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {

@@ -24,9 +24,9 @@ impl Tracker for RegisterTracker {
             return;
         };
         let description = match (&*completion.f, value.as_seq()) {
-            ("cas", Some([from, to])) => format!("{} became {}", from.words(), to.words()),
-            ("write", _) => format!("{} written", value.words()),
-            _ => format!("{} read", value.words()),
+            ("cas", Some([from, to])) => format!("{} became {}", from.to_prose(), to.to_prose()),
+            ("write", _) => format!("{} written", value.to_prose()),
+            _ => format!("{} read", value.to_prose()),
         };
         let operation = LastOperation {
             at: completion.time,
@@ -42,7 +42,7 @@ impl Tracker for RegisterTracker {
         registers.sort_by_key(|(key, _)| *key);
         let row = |(key, operation): (&Value, &LastOperation)| {
             Row::new([
-                key.words(),
+                key.to_prose(),
                 operation.text.clone(),
                 format_age(now, operation.at),
             ])

@@ -96,7 +96,7 @@ fn render_row((f, outcome, _): &GroupKey, group: &Group<'_>) -> Markup {
             }
             td {
                 @if let Some(error) = group.first_error {
-                    code { (shortened(&error.words(), MAX_ERROR_CHARS)) }
+                    code { (shortened(&error.to_prose(), MAX_ERROR_CHARS)) }
                 }
             }
         }

@@ -19,7 +19,7 @@ use super::confidence::lower_bound;
 use super::print_progress;
 use crate::Workbench;
 use crate::run::console::print;
-use crate::run::{FinishedRun, perform};
+use crate::run::{FinishedRun, perform_run};
 use crate::seed::Seed;
 use crate::simulation::is_same_failure;
 use crate::spec::values::Concurrency;
@@ -261,7 +261,7 @@ impl Search {
         trials.count += 1;
         let seed = Seed(self.seed.0.wrapping_add(seed_offset));
         let start_time = Instant::now();
-        let finished = match perform(spec, seed, Verbosity::Quiet) {
+        let finished = match perform_run(spec, seed, Verbosity::Quiet) {
             Ok(finished) => finished,
             // The run aborted. That differs from the original failure, so it does not count as a reproduction.
             Err(failure) => {

@@ -10,7 +10,7 @@ use eddy_bench::progress;
 use super::print_progress;
 use crate::exit::usage_error;
 use crate::run::console::print;
-use crate::run::perform;
+use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
 use crate::spec::{Reporting, TestSpec, Verbosity, command_line};
@@ -89,7 +89,7 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     print(&format!(
         "\nSHRUNK in {runs}, from {original_size} to {size}.{timeout_note}"
     ));
-    match perform(&smallest, seed, Verbosity::Quiet) {
+    match perform_run(&smallest, seed, Verbosity::Quiet) {
         Ok(finished) => finished.print(reporting.output()),
         // An error is expected here if the original failure was a node crash.
         Err(failure) => print(&format!("{failure:#}")),

@@ -77,7 +77,7 @@ impl Clock {
             now,
             wall_origin: WALL_CLOCK_ORIGIN,
         };
-        clock.advance(now);
+        clock.advance_to(now);
         Ok(clock)
     }
 
@@ -86,7 +86,7 @@ impl Clock {
     }
 
     /// Advances virtual time to `now`, and updates the guest's clocks.
-    pub fn advance(&mut self, now: Duration) {
+    pub fn advance_to(&mut self, now: Duration) {
         self.now = self.now.max(now);
         for (offset, origin) in [
             (WALL_CLOCK_SHM_OFFSET, self.wall_origin),
@@ -100,7 +100,7 @@ impl Clock {
     }
 
     /// Sets the skew of the wall clock to `skew_ms` milliseconds.
-    pub fn set_offset(&mut self, skew_ms: i64) {
+    pub fn set_skew(&mut self, skew_ms: i64) {
         let magnitude = Duration::from_millis(skew_ms.unsigned_abs());
         let origin = if skew_ms < 0 {
             WALL_CLOCK_ORIGIN.saturating_sub(magnitude)
@@ -145,7 +145,7 @@ impl Clock {
     }
 
     /// Returns a deadline that is `timeout` after the current reading of the monotonic clock.
-    pub fn after(&self, timeout: Duration) -> Deadline {
+    pub fn deadline_after(&self, timeout: Duration) -> Deadline {
         let reading = Duration::from_nanos(self.memory.load(MONOTONIC_CLOCK_SHM_OFFSET) as u64);
         Deadline::Virtual(self.now.max(reading.saturating_sub(MONOTONIC_ORIGIN)) + timeout)
     }

@@ -93,9 +93,9 @@ impl Guest {
             .get()
             .then(|| Preemption::new(seed));
         if preemption.is_some() {
-            go::use_four_cores(&mut command);
+            go::use_four_threads(&mut command);
         } else {
-            go::use_one_core(&mut command);
+            go::use_one_thread(&mut command);
         }
         let mut entropy_rng = Xoshiro256PlusPlus::seed_from_u64(seed);
         let id = entropy_rng.random_range(FIRST_ID_RANGE);
@@ -180,7 +180,7 @@ impl Guest {
             self.entropy_rng = Xoshiro256PlusPlus::seed_from_u64(new_seed);
             self.scheduler_rng = Xoshiro256PlusPlus::seed_from_u64(!new_seed);
         }
-        self.clock.advance(now);
+        self.clock.advance_to(now);
         // The watchdog aborts a guest that computes for too long at one instant of virtual time.
         self.shared.watchdog.begin_instant();
         self.pending_wake = None;
@@ -207,7 +207,7 @@ impl Guest {
     }
 
     pub fn set_clock_offset(&mut self, offset_ms: i64) {
-        self.clock.set_offset(offset_ms);
+        self.clock.set_skew(offset_ms);
         self.update_next_timeout();
     }
 

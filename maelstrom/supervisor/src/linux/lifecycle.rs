@@ -53,13 +53,13 @@ impl Guest {
         if has_flag(libc::CLONE_UNTRACED | libc::CLONE_PARENT | libc::CLONE_NEWPID) {
             return Err(unsupported_error(format!("clone with the flags {flags:#x}")).into());
         }
-        tracee.resume_to_call(0)?;
+        tracee.resume_until_syscall_stop(0)?;
         if self.next_stop(tracee)? != Stop::Clone {
             // Either the call failed, or a signal interrupted it and the kernel will restart it.
             return Ok(Outcome::PROCEED);
         }
 
-        let (new_tracee, creator) = (tracee.new_child()?, self.thread(id).process);
+        let (new_tracee, creator) = (tracee.created_thread()?, self.thread(id).process);
         self.last_id += 1;
         let new_id = self.last_id;
         let process = if has_flag(libc::CLONE_THREAD) {
@@ -104,7 +104,7 @@ impl Guest {
         let leader = self.processes[&process].leader;
         tracee
             .set_registers(registers.with_call(call, &self.translate_paths(id, call)?.arguments))?;
-        tracee.resume_to_call(0)?;
+        tracee.resume_until_syscall_stop(0)?;
         let stop = if self.threads_of(process).len() == 1 {
             self.next_stop(tracee)?
         } else {

@@ -293,7 +293,7 @@ impl Guest {
                     .as_ref()
                     .is_some_and(Poller::must_trace_all_calls)
             {
-                tracee.resume_to_call(signal)?;
+                tracee.resume_until_syscall_stop(signal)?;
             } else {
                 tracee.resume(signal)?;
             }
@@ -453,7 +453,7 @@ impl Guest {
     /// Resumes a thread that is inside a system call, and stops it again when the call returns.
     pub(super) fn finish_call(&mut self, tracee: Tracee) -> Result<(), Abort> {
         loop {
-            tracee.resume_to_call(0)?;
+            tracee.resume_until_syscall_stop(0)?;
             if self.next_stop(tracee)? == Stop::Call {
                 return Ok(());
             }
@@ -487,7 +487,7 @@ impl Guest {
     /// Delays a system call that would normally return at once. Signals do not interrupt the delay.
     pub(super) fn delay_thread(&self, duration: Duration, resume: Resume) -> Outcome {
         let wait = Wait::new(Event::Never, resume)
-            .until(Some(self.clock.after(duration)), resume)
+            .until(Some(self.clock.deadline_after(duration)), resume)
             .on_signal(None);
         Outcome::Wait(wait)
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use eddy_supervisor::{Error, Supervisor};
 
-use crate::{can_trace, case_command, guest_output, run_to_completion, shell, start_guest};
+use crate::{can_trace, case_command, guest_output, run_until_idle, shell, start_guest};
 
 #[test]
 fn supervision_is_reported_as_available() {
@@ -43,7 +43,7 @@ fn input_larger_than_pipe_capacity_is_delivered() {
     guest.write_stdin(input.as_bytes());
     assert_eq!(guest.unread_stdin(), input.len());
     assert!(!guest.has_read_stdin());
-    assert!(run_to_completion(&mut guest).unwrap() == input);
+    assert!(run_until_idle(&mut guest).unwrap() == input);
     assert_eq!(guest.unread_stdin(), 0);
     assert!(guest.has_read_stdin());
     assert_eq!(guest.exit_status(), None);
@@ -56,11 +56,11 @@ fn negative_clock_offset_moves_the_wall_clock_back() {
     }
     let mut guest = start_guest(shell("date +%s; read line; date +%s"), 0);
     // The simulated wall clock always starts at Unix time 1,780,000,000.
-    assert_eq!(run_to_completion(&mut guest).unwrap(), "1780000000\n");
+    assert_eq!(run_until_idle(&mut guest).unwrap(), "1780000000\n");
     // The offset is in milliseconds.
     guest.set_clock_offset(-5000);
     guest.write_stdin(b"\n");
-    assert_eq!(run_to_completion(&mut guest).unwrap(), "1779999995\n");
+    assert_eq!(run_until_idle(&mut guest).unwrap(), "1779999995\n");
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn multithreaded_crash_is_reported() {
     }
     // The program starts a second thread and then calls `abort`, which raises signal 6.
     let mut guest = start_guest(case_command("crash"), 0);
-    run_to_completion(&mut guest).unwrap();
+    run_until_idle(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().signal(), Some(6));
 }
 
@@ -90,7 +90,7 @@ fn endless_output_does_not_stall_virtual_time() {
 /// uninterrupted computation is 250 ms instead of 4 s.
 fn run_with_low_cpu_limits(name: &str) -> Result<String, Error> {
     let supervisor = Supervisor::with_max_computation(Duration::from_millis(250))?;
-    run_to_completion(&mut supervisor.start(case_command(name), 0, Duration::ZERO)?)
+    run_until_idle(&mut supervisor.start(case_command(name), 0, Duration::ZERO)?)
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn error_message_includes_unsupported_syscall_name() {
     if !can_trace() {
         return;
     }
-    let error = run_to_completion(&mut start_guest(case_command("unsupported"), 0)).unwrap_err();
+    let error = run_until_idle(&mut start_guest(case_command("unsupported"), 0)).unwrap_err();
     assert_eq!(
         error.to_string(),
         "it uses the system call msgget, which cannot be simulated"
@@ -131,7 +131,7 @@ fn refused_syscall_is_recorded() {
     }
     // The supervisor refuses `io_uring_setup` by making it fail with `ENOSYS`. The program then exits with status 3.
     let mut guest = start_guest(case_command("refused"), 0);
-    run_to_completion(&mut guest).unwrap();
+    run_until_idle(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().code(), Some(3));
     assert_eq!(guest.refused_calls(), ["io_uring_setup"]);
 }
@@ -153,7 +153,7 @@ fn dropping_a_guest_kills_its_descendants() {
         return;
     }
     let mut guest = start_guest(shell(DETACHED_PROCESS_SCRIPT), 0);
-    let id = run_to_completion(&mut guest).unwrap();
+    let id = run_until_idle(&mut guest).unwrap();
     assert!(is_running(&id));
     drop(guest);
     assert!(!is_running(&id));
@@ -166,7 +166,7 @@ fn leaked_guest_is_killed_when_supervisor_thread_exits() {
     }
     let supervise = || {
         let mut guest = start_guest(shell(DETACHED_PROCESS_SCRIPT), 0);
-        let id = run_to_completion(&mut guest).unwrap();
+        let id = run_until_idle(&mut guest).unwrap();
         assert!(is_running(&id));
         std::mem::forget(guest);
         id

@@ -12,8 +12,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use eddy_supervisor::{Supervisor, WALL_CLOCK_ORIGIN};
 
 use crate::{
-    TempDir, can_trace, case_command, guest_output, guest_output_with_mount, run_to_completion,
-    shell, start_guest,
+    TempDir, can_trace, case_command, guest_output, guest_output_with_mount, run_until_idle, shell,
+    start_guest,
 };
 
 #[test]
@@ -96,7 +96,7 @@ fn file_creation_is_reported_only_outside_mounts() {
             .unwrap();
         let command = shell(&format!("echo > {directory:?}/file"));
         let mut guest = supervisor.start(command, 0, Duration::ZERO).unwrap();
-        run_to_completion(&mut guest).unwrap();
+        run_until_idle(&mut guest).unwrap();
         guest.has_created_real_files()
     };
     assert!(!creates_real_files(Path::new("/mounted")));
@@ -112,7 +112,7 @@ fn guests_can_listen_on_the_same_port() {
     }
     let mut guests = [0, 1].map(|seed| start_guest(case_command("listen"), seed));
     for guest in &mut guests {
-        assert_eq!(run_to_completion(guest).unwrap(), "port 8080 at 0\n");
+        assert_eq!(run_until_idle(guest).unwrap(), "port 8080 at 0\n");
     }
 }
 

@@ -139,7 +139,7 @@ fn start_guest(command: Command, seed: u64) -> Guest {
 }
 
 /// Runs a guest until it exits, or until it has nothing to do but wait for input. Returns its standard output.
-fn run_to_completion(guest: &mut Guest) -> Result<String, Error> {
+fn run_until_idle(guest: &mut Guest) -> Result<String, Error> {
     while let Some(now) = guest.next_wake() {
         guest.run(now)?;
     }
@@ -162,7 +162,7 @@ fn guest_output_with_mount(command: Command, directory: &TempDir, seed: u64) -> 
 }
 
 fn stdout_on_success(mut guest: Guest) -> String {
-    let stdout = run_to_completion(&mut guest).unwrap();
+    let stdout = run_until_idle(&mut guest).unwrap();
     let status = guest.exit_status();
     assert!(
         status.is_some_and(|status| status.success()),

@@ -137,7 +137,7 @@ fn player_shows_the_anomaly_in_a_run_from_an_older_version() {
         "messages.html",
     ] {
         let document = dump_dom(&browser, &file_url(directory.path(), page));
-        for link in links::extract(&document) {
+        for link in links::extract_urls(&document) {
             let file = link.split('#').next().unwrap_or_default();
             // These targets need no file: the same page, an empty data URL, and the list of runs in `eddy serve`.
             let target_exists =

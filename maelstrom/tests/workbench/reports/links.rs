@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::rig::Reports;
 
 /// Returns the URLs that a page links to.
-pub fn extract(page: &str) -> BTreeSet<String> {
+pub fn extract_urls(page: &str) -> BTreeSet<String> {
     let parts = page.split(" href=\"").skip(1);
     let urls = parts.filter_map(|part| part.split_once('"'));
     urls.map(|(url, _)| url.to_owned()).collect()

@@ -77,7 +77,12 @@ impl Reports {
     /// Checks `history` and writes its report files. If `run` is given, the reports also show the run's messages.
     pub fn write(history: &History, run: Option<&Run>, workload: &dyn Workload) -> Reports {
         let directory = tempfile::tempdir().unwrap();
-        let mut results = check::check(history, workload, &Settings::of_history(workload), None);
+        let mut results = check::check(
+            history,
+            workload,
+            &Settings::with_unknown_nodes(workload),
+            None,
+        );
         let summary = RunSummary {
             workload: workload.name(),
             description: HOSTILE_TEXT,

@@ -88,7 +88,7 @@ fn lost_and_late_messages_are_repaired() {
         assert!(cluster.has_converged(), "seed {seed}");
         let count = cluster.published_at.len() as u64;
         for (node, received) in cluster.nodes.iter().zip(&cluster.received) {
-            let own_count = node.logs.upto(node.origin);
+            let own_count = node.logs.highest_item_number(node.origin);
             assert_eq!(received.len() as u64 + own_count, count);
         }
     }
@@ -117,8 +117,8 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
             // A dead node's last items may not have reached any other node, so check only the items that live nodes
             // published.
             for origin in live_nodes.iter().map(|&node| cluster.nodes[node].origin) {
-                let held_count = cluster.nodes[*node].logs.upto(origin);
-                let published_count = cluster.nodes[origin.node].logs.upto(origin);
+                let held_count = cluster.nodes[*node].logs.highest_item_number(origin);
+                let published_count = cluster.nodes[origin.node].logs.highest_item_number(origin);
                 assert_eq!(
                     held_count, published_count,
                     "n{node} lacks items of n{}",

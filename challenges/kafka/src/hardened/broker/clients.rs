@@ -76,7 +76,7 @@ impl Broker {
             for link in self.other_links() {
                 // `None` means that the offset has not been sent yet.
                 link.unacked_offsets.insert(key.clone(), None);
-                link.send_by(now + BACKGROUND_SEND_DELAY);
+                link.schedule_send_by(now + BACKGROUND_SEND_DELAY);
             }
         }
     }

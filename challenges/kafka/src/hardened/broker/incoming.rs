@@ -28,7 +28,7 @@ impl Broker {
         }
         if batch.to_incarnation != 0 && batch.to_incarnation != self.me.incarnation {
             // Reply at once, so that the sender learns this node's current incarnation.
-            self.links[node].send_by(now);
+            self.links[node].schedule_send_by(now);
             return;
         }
         // `batch.number` is the message's sequence number, and `batch.received` acknowledges this node's messages.
@@ -82,12 +82,12 @@ impl Broker {
     fn on_committed_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
         if self.raise_offset(key, offset) {
             for link in self.other_links() {
-                link.relayed_offsets.insert(key.clone());
+                link.offset_keys_to_relay.insert(key.clone());
             }
         }
         // Do not relay the offset back to its sender.
         if self.offsets[key] == offset {
-            self.links[node].relayed_offsets.remove(key);
+            self.links[node].offset_keys_to_relay.remove(key);
         }
     }
 
@@ -107,7 +107,7 @@ impl Broker {
         };
         if append.epoch < leadership.epoch {
             self.links[node].stale_leaderships.insert(shard_index);
-            self.links[node].send_by(now);
+            self.links[node].schedule_send_by(now);
             return;
         }
         let is_from_current_leader =
@@ -122,7 +122,7 @@ impl Broker {
             } else {
                 BACKGROUND_SEND_DELAY
             };
-            self.links[node].send_by(now + delay);
+            self.links[node].schedule_send_by(now + delay);
         }
         self.reply_to_clients(shard_index, &committed_entries, now);
     }
@@ -136,16 +136,16 @@ impl Broker {
                 let round_trip = self.links[node].round_trip();
                 leader.update_retry(node, leadership.version, made_progress, round_trip, now);
                 if ack.resend {
-                    self.links[node].send_by(now);
+                    self.links[node].schedule_send_by(now);
                 } else if leader.progress[node].sent < shard.journal.len() {
                     // Schedule the next batch of entries for a node that is catching up.
-                    self.links[node].send_by(now + BACKGROUND_SEND_DELAY);
+                    self.links[node].schedule_send_by(now + BACKGROUND_SEND_DELAY);
                 }
                 self.commit_replicated(shard_index, now);
             }
             (Role::Follower(_), Some(leadership)) if ack.epoch < leadership.epoch => {
                 self.links[node].stale_leaderships.insert(shard_index);
-                self.links[node].send_by(now);
+                self.links[node].schedule_send_by(now);
             }
             _ => {}
         }
@@ -165,7 +165,7 @@ impl Broker {
         let shard = &mut self.shards[shard_index];
         if !shard.is_leader() {
             self.links[node].stale_leaderships.insert(shard_index);
-            self.links[node].send_by(now + reply_budget);
+            self.links[node].schedule_send_by(now + reply_budget);
             return;
         }
         let mut has_new_entries = false;
@@ -187,7 +187,7 @@ impl Broker {
                 // Wait for up to half of `reply_budget`, so that more entries can join the batch. The reply deadline
                 // (the second argument) equals the send time, so the followers reply without delay.
                 let send_at = now + reply_budget / 2;
-                self.links[member.node].request_by(send_at, send_at);
+                self.links[member.node].schedule_request_by(send_at, send_at);
             }
         }
         self.schedule_replication(shard_index, now);

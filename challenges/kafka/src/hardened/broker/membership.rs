@@ -65,14 +65,14 @@ impl Broker {
             // unanswered.
             let has_pending_requests = !shard.requests.is_empty();
             if is_new_epoch && has_pending_requests && leader.node != self.me.node {
-                self.links[leader.node].request_by(now, now);
+                self.links[leader.node].schedule_request_by(now, now);
             }
             return;
         }
         if is_new_epoch && version > 0 {
             self.append_local_requests(shard_index);
             for link in self.other_links() {
-                link.request_by(now, now);
+                link.schedule_request_by(now, now);
             }
         }
         self.schedule_replication(shard_index, now);
@@ -284,7 +284,7 @@ impl Broker {
             self.links[member.node]
                 .stale_leaderships
                 .insert(shard_index);
-            self.links[member.node].send_by(now);
+            self.links[member.node].schedule_send_by(now);
         }
         Some(current_record.clone())
     }

@@ -203,7 +203,7 @@ impl Broker {
     /// replicated.
     fn schedule_replication(&mut self, shard_index: usize, now: Instant) {
         for link in self.other_links() {
-            link.send_by(now + BACKGROUND_SEND_DELAY);
+            link.schedule_send_by(now + BACKGROUND_SEND_DELAY);
         }
         self.commit_replicated(shard_index, now);
     }
@@ -219,7 +219,7 @@ impl Broker {
             return;
         }
         for link in self.other_links() {
-            link.send_by(now + BACKGROUND_SEND_DELAY);
+            link.schedule_send_by(now + BACKGROUND_SEND_DELAY);
         }
         let is_only_replica = self.other_required_members(shard_index).is_empty();
         for CommittedEntry { origin, .. } in &committed_entries {
@@ -228,7 +228,7 @@ impl Broker {
             let shard = &self.shards[shard_index];
             if *origin != self.me && !is_only_replica && !shard.commits_on_receipt(self.me, *origin)
             {
-                self.links[origin.node].send_by(now);
+                self.links[origin.node].schedule_send_by(now);
             }
         }
         self.reply_to_clients(shard_index, &committed_entries, now);

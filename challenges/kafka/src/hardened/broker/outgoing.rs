@@ -54,7 +54,7 @@ impl Broker {
             batch.number = Some(link.next_number(now));
             // Relay the consumer offsets that this broker has learned from other brokers. `None` marks an offset as not
             // sent yet.
-            let relayed_keys = std::mem::take(&mut link.relayed_offsets);
+            let relayed_keys = std::mem::take(&mut link.offset_keys_to_relay);
             link.unacked_offsets
                 .extend(relayed_keys.into_iter().map(|key| (key, None)));
         } else if batch.acks.is_empty() && !link.owes_ack() {
@@ -89,7 +89,7 @@ impl Broker {
         }
         if is_overdue {
             // Send at once, and ask for an immediate reply.
-            link.request_by(now, now);
+            link.schedule_request_by(now, now);
         }
     }
 }

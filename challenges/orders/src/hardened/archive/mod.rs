@@ -184,10 +184,10 @@ impl Archive {
     /// already in progress. The caller writes the merged segment and then calls [`finish_merge`](Self::finish_merge).
     pub(crate) fn plan_merge(&mut self) -> Option<SegmentPlan> {
         let mut first = self.segments.len().checked_sub(1)?;
-        let mut item_count = self.segments[first].count();
-        while first > 0 && self.segments[first - 1].count() < GROWTH_FACTOR * item_count {
+        let mut item_count = self.segments[first].item_count();
+        while first > 0 && self.segments[first - 1].item_count() < GROWTH_FACTOR * item_count {
             first -= 1;
-            item_count += self.segments[first].count();
+            item_count += self.segments[first].item_count();
         }
         let range = first..self.segments.len();
         if range.len() < 2 || self.merge_range.is_some() {

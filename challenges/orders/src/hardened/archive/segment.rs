@@ -85,7 +85,7 @@ pub(super) fn write(
     items: Vec<Item>,
 ) -> io::Result<()> {
     let max_item_count =
-        older_segments.iter().map(Segment::count).sum::<u64>() + items.len() as u64;
+        older_segments.iter().map(Segment::item_count).sum::<u64>() + items.len() as u64;
     let bucket_bits = max_item_count
         .div_ceil(ITEMS_PER_BUCKET)
         .next_power_of_two()
@@ -191,7 +191,7 @@ impl Segment {
     }
 
     /// Returns the number of items.
-    pub(super) fn count(&self) -> u64 {
+    pub(super) fn item_count(&self) -> u64 {
         self.count
     }
 

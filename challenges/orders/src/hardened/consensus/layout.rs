@@ -23,7 +23,7 @@ pub(super) struct Layout {
 impl Layout {
     pub(super) fn from_placement(placement: &Placement) -> Self {
         Self {
-            shards: placement.shards(),
+            shards: placement.shard_count(),
             first_nodes: placement.initial_nodes().iter().cloned().collect(),
         }
     }

@@ -29,7 +29,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use self::group::{Group, SleepRequest};
 use self::layout::Layout;
 use self::movement::Movement;
-use self::storage::{MergeResult, Recovered, take_records};
+use self::storage::{MergeResult, Recovered, take_log_entries};
 use crate::Options;
 use crate::hardened::archive::{Archive, Files};
 use crate::hardened::placement::{Placement, Ranking};
@@ -249,7 +249,7 @@ impl Groups {
                 next_tick_at = Instant::now() + TICK_INTERVAL;
             }
             let mut work = self.take_work(cx, is_tick_due)?;
-            let log_entries = take_records(&mut work);
+            let log_entries = take_log_entries(&mut work);
             let packets = self.take_packets(&mut work, wal);
             self.await_write(cx, wal.write(log_entries)).await?;
             self.send_packets(cx, packets);
@@ -429,8 +429,8 @@ impl Replicas for Groups {
         group?.raft().leader_id().cloned()
     }
 
-    /// Wakes the shard, and every sleeping shard with the same leader. If that leader is dead, its shards then hold their
-    /// elections at the same time. Otherwise the first request for each shard would wait for a separate election.
+    /// Wakes the shard, and every sleeping shard with the same leader. If that leader is dead, its shards then hold
+    /// their elections at the same time. Otherwise the first request for each shard would wait for a separate election.
     fn suspect_leader(&self, shard: ShardId, leader: &NodeId) {
         for (id, group) in self.groups.borrow_mut().iter_mut() {
             let has_same_leader = group.raft().leader_id() == Some(leader);

@@ -110,7 +110,7 @@ pub(super) fn recover(
 pub(super) type MergeResult = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
 
 /// Removes the pending log writes from each group's Raft output, and returns them.
-pub(super) fn take_records(outputs: &mut [(ShardId, RaftOutput<Command>)]) -> Vec<NodeRecord> {
+pub(super) fn take_log_entries(outputs: &mut [(ShardId, RaftOutput<Command>)]) -> Vec<NodeRecord> {
     let mut node_records = Vec::new();
     for (shard, output) in outputs {
         let records = std::mem::take(&mut output.records).into_iter();

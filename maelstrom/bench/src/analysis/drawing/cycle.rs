@@ -51,7 +51,7 @@ struct CycleLayout<'a> {
 
 impl<'a> CycleLayout<'a> {
     fn new(transactions: &'a [Transaction], layout: Layout) -> CycleLayout<'a> {
-        let row_height = layout.pick(38.0, 34.0);
+        let row_height = layout.wide_or_narrow(38.0, 34.0);
         let height = |transaction: &Transaction| {
             HEADER_HEIGHT + row_height * transaction.parts.len() as f64 + 10.0
         };
@@ -103,7 +103,7 @@ impl<'a> CycleLayout<'a> {
     /// Returns the width and the height of the picture.
     fn size(&self) -> (f64, f64) {
         let right_edge = self.cards.last().map_or(0.0, |card| card.bottom_right.x);
-        self.layout.pick(
+        self.layout.wide_or_narrow(
             (right_edge + 6.0, self.bottom() + 86.0),
             (360.0, self.bottom() + 8.0),
         )

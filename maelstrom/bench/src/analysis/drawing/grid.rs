@@ -11,7 +11,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let name_widths = grid.rows.iter().map(|row| text_width(&row.name, 17.0));
     // `cells_x` is the x coordinate of the cells' left edge. The wide layout puts each row's name to the left of the
     // cells, and the narrow layout puts it above them. `layout.pick(wide, narrow)` selects the value for this layout.
-    let cells_x = layout.pick(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
+    let cells_x = layout.wide_or_narrow(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
     let cells = grid.rows.iter().flat_map(|row| &row.cells);
     let texts = cells.map(|cell| &cell.text);
     let text_widths = texts
@@ -25,11 +25,11 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     };
     let row_height = if is_wide { 48.0 } else { 64.0 };
     let width = cells_x + column_width * column_count + 8.0;
-    let width = width.max(layout.pick(1200.0, 360.0));
+    let width = width.max(layout.wide_or_narrow(1200.0, 360.0));
     let size = (width, 58.0 + row_height * grid.rows.len() as f64 + 8.0);
     pen::draw(size, title, layout, |pen| {
         let column_x = |column_index: usize| cells_x + column_width * (column_index as f64 + 0.5);
-        let (class, heading_position) = layout.pick(
+        let (class, heading_position) = layout.wide_or_narrow(
             ("small end", (cells_x - 18.0, 36.0)),
             ("small start", (6.0, 12.0)),
         );

@@ -25,7 +25,7 @@ pub enum Layout {
 
 impl Layout {
     /// Returns the argument that corresponds to this layout.
-    fn pick<T>(self, wide: T, narrow: T) -> T {
+    fn wide_or_narrow<T>(self, wide: T, narrow: T) -> T {
         match self {
             Layout::Wide => wide,
             Layout::Narrow => narrow,

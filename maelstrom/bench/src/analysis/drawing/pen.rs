@@ -90,7 +90,7 @@ pub(super) fn draw(
     let mut svg = Svg::new(width, height, &attributes, "");
     draw_content(&mut Pen {
         svg: &mut svg,
-        font_size: layout.pick(17.0, 14.0),
+        font_size: layout.wide_or_narrow(17.0, 14.0),
     });
     svg.finish()
 }

@@ -47,7 +47,7 @@ impl<'a> Placement<'a> {
     /// Lays out a timeline.
     pub fn new(timeline: &'a Timeline, layout: Layout) -> Placement<'a> {
         let lane_count = timeline.lanes.len().max(1) as f64;
-        let lane_spacing = layout.pick(88.0, (300.0 / lane_count).max(84.0));
+        let lane_spacing = layout.wide_or_narrow(88.0, (300.0 / lane_count).max(84.0));
         let marks = timeline.marks.iter();
         let mut placement = Placement {
             timeline,
@@ -63,8 +63,8 @@ impl<'a> Placement<'a> {
             column_positions: Vec::new(),
             // `first` is the position of the first lane, and `pitch` is the distance between neighboring lanes.
             lanes: Lanes {
-                time: layout.pick(TimeAxis::Right, TimeAxis::Down),
-                first: layout.pick(78.0, 62.0 + lane_spacing / 2.0),
+                time: layout.wide_or_narrow(TimeAxis::Right, TimeAxis::Down),
+                first: layout.wide_or_narrow(78.0, 62.0 + lane_spacing / 2.0),
                 pitch: lane_spacing,
             },
             end: 0.0,
@@ -78,7 +78,7 @@ impl<'a> Placement<'a> {
     pub fn size(&self) -> (f64, f64) {
         let lanes_extent =
             self.lanes.across(self.timeline.lanes.len().max(1)) - self.lanes.pitch / 2.0;
-        self.layout.pick(
+        self.layout.wide_or_narrow(
             (self.end + 8.0, lanes_extent + 34.0),
             (lanes_extent + 6.0, self.end + 12.0),
         )
@@ -132,18 +132,21 @@ impl<'a> Placement<'a> {
             .windows(2)
             .map(|pair| 1.0 + 0.5 * log_elapsed_ms(pair));
         let gap_weights: Vec<f64> = gap_weights.collect();
-        let name_extent = |name: &String| self.layout.pick(14.0 + text_width(name, 20.0), 30.0);
+        let name_extent = |name: &String| {
+            self.layout
+                .wide_or_narrow(14.0 + text_width(name, 20.0), 30.0)
+        };
         // For each lane, the position at which its free space starts. The free space initially starts after the lane's
         // name, and later after the last operation that was placed on the lane.
         let mut free_space_starts: Vec<f64> = self.timeline.lanes.iter().map(name_extent).collect();
         let mut position = free_space_starts
             .iter()
             .copied()
-            .fold(self.layout.pick(54.0, 30.0), f64::max);
-        position += self.layout.pick(64.0, 48.0);
+            .fold(self.layout.wide_or_narrow(54.0, 30.0), f64::max);
+        position += self.layout.wide_or_narrow(64.0, 48.0);
         for column in 0..self.column_times.len() {
             position += column.checked_sub(1).map_or(0.0, |previous| {
-                self.layout.pick(22.0, 18.0) * gap_weights[previous]
+                self.layout.wide_or_narrow(22.0, 18.0) * gap_weights[previous]
             });
             for PlacedMark {
                 mark,
@@ -174,9 +177,9 @@ impl<'a> Placement<'a> {
             }
             self.column_positions.push(position);
         }
-        let content_end =
-            free_space_starts.into_iter().fold(position, f64::max) + self.layout.pick(34.0, 22.0);
-        let spare_width = (self.layout.pick(1200.0, 0.0) - content_end).max(0.0);
+        let content_end = free_space_starts.into_iter().fold(position, f64::max)
+            + self.layout.wide_or_narrow(34.0, 22.0);
+        let spare_width = (self.layout.wide_or_narrow(1200.0, 0.0) - content_end).max(0.0);
         let total_weight: f64 = gap_weights.iter().sum::<f64>().max(1.0);
         let mut shift = 0.0;
         for (position, weight) in self
@@ -187,7 +190,7 @@ impl<'a> Placement<'a> {
             shift += spare_width * weight / total_weight;
             *position += shift;
         }
-        self.end = (content_end + shift).max(self.layout.pick(1200.0, 0.0));
+        self.end = (content_end + shift).max(self.layout.wide_or_narrow(1200.0, 0.0));
     }
 
     /// Returns half the length of an operation along the time axis.
@@ -197,7 +200,7 @@ impl<'a> Placement<'a> {
         // draws them above or below the operation. Time runs downward in that layout, so the annotations add to the
         // operation's length.
         let annotation_height = if mark.beside.len() > 1 { 32.0 } else { 18.0 };
-        self.layout.pick(
+        self.layout.wide_or_narrow(
             text_width(&lines[0], 17.0) / 2.0 + 10.0,
             lines.len() as f64 * 8.5 + annotation_height,
         )

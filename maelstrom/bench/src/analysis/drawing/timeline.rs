@@ -56,14 +56,14 @@ impl Placement<'_> {
             let end = self.lanes.across(lanes.len() - 1) + self.lanes.pitch * 0.42;
             self.lanes.tick(pen.svg, position, start..end);
             let seconds = format!("{:.3}", time.as_secs_f64());
-            if position - last_label_position >= self.layout.pick(74.0, 17.0)
+            if position - last_label_position >= self.layout.wide_or_narrow(74.0, 17.0)
                 && seconds != last_label
             {
-                let unit = self.layout.pick(" s", "");
+                let unit = self.layout.wide_or_narrow(" s", "");
                 let label_point = self
                     .layout
-                    .pick((position, height - 14.0), (52.0, position));
-                let class = self.layout.pick("small", "small end");
+                    .wide_or_narrow((position, height - 14.0), (52.0, position));
+                let class = self.layout.wide_or_narrow("small", "small end");
                 pen.text(class, label_point, &format!("{seconds}{unit}"));
                 (last_label_position, last_label) = (position, seconds);
             }
@@ -74,8 +74,12 @@ impl Placement<'_> {
                 lane,
                 self.column_positions[0] - 34.0..self.position_or_end(None),
             );
-            let label_point = self.point(self.layout.pick(14.0, 18.0), lane, 0.0);
-            pen.text(self.layout.pick("name start", "name"), label_point, name);
+            let label_point = self.point(self.layout.wide_or_narrow(14.0, 18.0), lane, 0.0);
+            pen.text(
+                self.layout.wide_or_narrow("name start", "name"),
+                label_point,
+                name,
+            );
         }
     }
 
@@ -113,7 +117,7 @@ impl Placement<'_> {
                 }
             }
             Shape::Span => {
-                let width = self.layout.pick(26.0, 16.0);
+                let width = self.layout.wide_or_narrow(26.0, 16.0);
                 self.lanes
                     .bar(pen.svg, "span", from_lane, start..end, width);
                 self.draw_span_label(pen, mark, start, end);
@@ -150,7 +154,7 @@ impl Placement<'_> {
         let lines = self.label_lines(&mark.label);
         pen.pill("pill", center, &lines);
         let (single_line, separate_lines) = (vec![mark.beside.join(" · ")], mark.beside.clone());
-        let texts = self.layout.pick(single_line, separate_lines);
+        let texts = self.layout.wide_or_narrow(single_line, separate_lines);
         let side = if mark.tone == Tone::Wrong { 1.0 } else { -1.0 };
         for (index, text) in texts.iter().enumerate() {
             let distance = pen.pill_size(&lines).1 / 2.0 + 10.0 + 14.0 * index as f64;
@@ -228,7 +232,9 @@ impl Placement<'_> {
                 .partition_line(pen.svg, lane_before_line, start..end);
         }
         let wide_label_point = (corner.x + 6.0, corner.y - 10.0);
-        let label_point = self.layout.pick(wide_label_point, (4.0, corner.y + 14.0));
+        let label_point = self
+            .layout
+            .wide_or_narrow(wide_label_point, (4.0, corner.y + 14.0));
         pen.text("band-text start halo", label_point, &mark.label);
     }
 

@@ -29,7 +29,7 @@ pub(super) struct Access {
 impl Access {
     /// Returns whether this access happened during `operation`, and came from the node that handled the operation.
     pub fn belongs_to(&self, records: &Records<'_>, operation: &Operation) -> bool {
-        let (invocation, Some(completion)) = records.pair(operation) else {
+        let (invocation, Some(completion)) = records.invocation_and_completion(operation) else {
             return false;
         };
         let request = &records.table.rows[self.request];

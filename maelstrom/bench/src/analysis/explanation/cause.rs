@@ -141,7 +141,7 @@ pub(super) enum Cause {
     /// A node lacks an element because its neighbor had the element but never forwarded it.
     NotForwarded {
         /// Whether the two nodes exchanged no messages at all, although the topology makes them neighbors.
-        is_only_in_topology: bool,
+        has_exchanged_no_messages: bool,
         path: DeliveryPath,
         neighbor: String,
         neighbor_read: usize,
@@ -217,7 +217,7 @@ pub(super) struct PollStart {
     pub operation: usize,
     pub key: Value,
     pub requested: i64,
-    pub first: i64,
+    pub first_returned: i64,
 }
 
 /// The wrong order in which the polls of a key return their offsets. The correct order is ascending.

@@ -135,7 +135,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Like `add_message`, but generates the event's sentence. `content` describes the payload.
-    pub fn add_delivery(
+    pub fn add_message_with_default_text(
         &mut self,
         message: &MessageRow,
         tone: Tone,
@@ -164,7 +164,7 @@ impl<'a> Draft<'a> {
     /// Adds an operation with a generated label and sentence, and returns the index of its event. If the operation
     /// already has an event, returns that event's index and adds nothing.
     pub fn add_operation(&mut self, operation: &Operation, tone: Tone) -> usize {
-        let (invocation, completion) = self.records.pair(operation);
+        let (invocation, completion) = self.records.invocation_and_completion(operation);
         let index = completion.unwrap_or(invocation).index;
         if let Some(event) = self
             .events
@@ -186,7 +186,7 @@ impl<'a> Draft<'a> {
         tone: Tone,
         [label, text]: [String; 2],
     ) -> usize {
-        let (invocation, completion) = self.records.pair(operation);
+        let (invocation, completion) = self.records.invocation_and_completion(operation);
         let (client, node) = (self.records.client(operation), self.records.node(operation));
         let record = Record::Operation(completion.unwrap_or(invocation).index);
         let event = self.add_event(at, &node, text, record);
@@ -284,7 +284,7 @@ impl<'a> Draft<'a> {
             };
             let is_dropped = message.received_us.is_none() && message.fate.is_some();
             let tone = if is_dropped { Tone::Wrong } else { Tone::Plain };
-            self.add_delivery(message, tone, label, label);
+            self.add_message_with_default_text(message, tone, label, label);
         }
     }
 

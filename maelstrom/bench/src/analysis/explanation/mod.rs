@@ -118,7 +118,7 @@ impl Explanation {
     pub fn for_other_anomalies(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
         let main_anomaly = results.diagnosis().map(|explanation| &*explanation.anomaly);
-        let other_anomalies = anomaly::cycles_and_logs(&records)
+        let other_anomalies = anomaly::cycle_and_log_examples(&records)
             .filter(|anomaly| Some(&*anomaly.name) != main_anomaly);
         other_anomalies
             .map(|anomaly| render::explanation(anomaly, None, None))

@@ -44,8 +44,10 @@ impl<'a> KeyAccess<'a> {
         operation: &Operation,
         key: &Value,
     ) -> Option<KeyAccess<'a>> {
-        let (invocation, ok_completion) =
-            (records.pair(operation).0, records.ok_completion(operation));
+        let (invocation, ok_completion) = (
+            records.invocation_and_completion(operation).0,
+            records.ok_completion(operation),
+        );
         let parts = ok_completion.unwrap_or(invocation).value.as_seq()?;
         let (observed, written) = match (&*invocation.f, parts) {
             ("txn", micro_ops) => {
@@ -81,7 +83,7 @@ impl<'a> KeyAccess<'a> {
 
     /// Describes the access twice: as a short label, and as a verb phrase.
     fn describe(&self, key: &Value) -> (String, String) {
-        let key = key.words();
+        let key = key.to_prose();
         match [self.observed, self.written].map(|value| value.map(|value| excerpt(value, None))) {
             [Some(old), Some(new)] => (
                 format!("{old} → {new}"),
@@ -116,7 +118,7 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
         position.saturating_sub(CONTEXT_ELEMENTS),
         list.len().min(position + CONTEXT_ELEMENTS + 1),
     );
-    let shown_elements: Vec<String> = list[from..to].iter().map(Value::words).collect();
+    let shown_elements: Vec<String> = list[from..to].iter().map(Value::to_prose).collect();
     let leading_ellipsis = if from > 0 { "… " } else { "" };
     let trailing_ellipsis = if to < list.len() { " …" } else { "" };
     format!(
@@ -132,7 +134,7 @@ pub(super) fn describe_operation(
     operation: &Operation,
     subject: Subject<'_>,
 ) -> (Duration, [String; 2]) {
-    let (invocation, completion) = records.pair(operation);
+    let (invocation, completion) = records.invocation_and_completion(operation);
     let ok_completion = records.ok_completion(operation);
     let (f, value) = (&*invocation.f, &ok_completion.unwrap_or(invocation).value);
     let (outcome_suffix, ack_suffix) = match completion.map(|entry| entry.kind) {
@@ -173,14 +175,14 @@ pub(super) fn describe_operation(
             )
         }
         ("generate", Some(_), _) => {
-            let id = shortened(&value.words(), VALUE_CHARS_MAX);
+            let id = shortened(&value.to_prose(), VALUE_CHARS_MAX);
             (
                 format!("id {id}"),
                 format!("got the id {id}{}", node_phrase(" from ")),
             )
         }
         ("leader", Some(_), _) => {
-            let field = |name: &str| value.get(name).map(Value::words).unwrap_or_default();
+            let field = |name: &str| value.get(name).map(Value::to_prose).unwrap_or_default();
             let (leader, term, from_node) = (field("leader"), field("term"), node_phrase(" from "));
             let leader_name = if from_node.ends_with(&format!(" {leader}")) {
                 "it"
@@ -214,7 +216,7 @@ pub(super) fn describe_operation(
             let action = format!("asked{}: {request_text} → {result}", node_phrase(" "));
             let mut fields = ["job", "order", "product"].iter();
             let item_id = fields.find_map(|name| invocation.value.get(name));
-            let label = item_id.map(|item_id| format!("{f} {}", item_id.words()));
+            let label = item_id.map(|item_id| format!("{f} {}", item_id.to_prose()));
             (
                 label
                     .or_else(|| summarize_micro_ops(value))
@@ -239,7 +241,7 @@ pub(super) fn describe_operation(
 pub(super) fn describe_echo_reply(completion: &Operation) -> String {
     let echo = completion.value.get("echo").map(ToString::to_string);
     let text = match &completion.error {
-        Some(error) => format!("the error {}", error.words()),
+        Some(error) => format!("the error {}", error.to_prose()),
         None => echo.unwrap_or_else(|| "no echo at all".to_owned()),
     };
     shortened(&text, VALUE_CHARS_MAX)
@@ -256,19 +258,19 @@ pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usiz
     };
     match (value, key_and_value) {
         (Value::Nil, _) => String::new(),
-        (_, Some([key, Value::Nil])) => format!("key {}", key.words()),
+        (_, Some([key, Value::Nil])) => format!("key {}", key.to_prose()),
         (_, Some([key, value])) => {
-            let key = key.words();
+            let key = key.to_prose();
             match (f, value.as_seq()) {
-                ("write", _) => format!("{} to key {key}", value.words()),
+                ("write", _) => format!("{} to key {key}", value.to_prose()),
                 ("cas", Some([from, to])) => {
-                    format!("key {key}: {} to {}", from.words(), to.words())
+                    format!("key {key}: {} to {}", from.to_prose(), to.to_prose())
                 }
-                _ => format!("key {key}: {}", value.words()),
+                _ => format!("key {key}: {}", value.to_prose()),
             }
         }
         _ => describe_micro_ops(value, elements_max)
-            .map_or_else(|| value.words(), strip_function_name),
+            .map_or_else(|| value.to_prose(), strip_function_name),
     }
 }
 
@@ -291,7 +293,7 @@ fn describe_micro_ops(value: &Value, elements_max: usize) -> Option<String> {
     let descriptions = micro_ops.iter().map(|micro_op| match micro_op.as_seq() {
         // In an invocation, a read has no result yet.
         Some([name, key, Value::Nil]) if name.as_keyword() == Some("r") => {
-            format!("read key {}", key.words())
+            format!("read key {}", key.to_prose())
         }
         _ => step_in_words(micro_op, elements_max),
     });
@@ -302,7 +304,7 @@ fn describe_micro_ops(value: &Value, elements_max: usize) -> Option<String> {
 /// Describes a client's request.
 fn describe_request(invocation: &Operation) -> String {
     let value = &invocation.value;
-    let field = |name: &str| value.get(name).map(Value::words).unwrap_or_default();
+    let field = |name: &str| value.get(name).map(Value::to_prose).unwrap_or_default();
     match &*invocation.f {
         "job" => format!("run job {} of {} units", field("job"), field("units")),
         "executed" => "which jobs have you run?".to_owned(),
@@ -320,7 +322,7 @@ fn describe_request(invocation: &Operation) -> String {
         "stock" | "statistics" => format!("the {} of {}", invocation.f, field("product")),
         f if value.is_nil() => f.to_owned(),
         f => summarize_micro_ops(value)
-            .unwrap_or_else(|| format!("{f} {}", shortened(&value.words(), VALUE_CHARS_MAX))),
+            .unwrap_or_else(|| format!("{f} {}", shortened(&value.to_prose(), VALUE_CHARS_MAX))),
     }
 }
 
@@ -336,17 +338,17 @@ fn describe_result(invocation: &Operation, completion: Option<&Operation>) -> St
     let result = match (reply.kind, &*invocation.f, main_field) {
         (Kind::Fail, ..) => "refused".to_owned(),
         (Kind::Info | Kind::Invoke, ..) => "unknown outcome".to_owned(),
-        (_, "job", Some(worker)) => format!("run by {}", worker.words()),
+        (_, "job", Some(worker)) => format!("run by {}", worker.to_prose()),
         (_, "executed", Some(jobs)) => {
             let jobs = jobs.as_seq().unwrap_or_default().iter();
             let jobs = jobs.filter_map(|job| job.as_seq()?.first()?.as_str());
             jobs.collect::<Vec<_>>().join(" ")
         }
-        (_, _, Some(value)) => value.words(),
+        (_, _, Some(value)) => value.to_prose(),
         _ if value == &invocation.value || value.as_map().is_some() => "ok".to_owned(),
-        _ => summarize_micro_ops(value).unwrap_or_else(|| value.words()),
+        _ => summarize_micro_ops(value).unwrap_or_else(|| value.to_prose()),
     };
-    let error = reply.error.as_deref().map(Value::words);
+    let error = reply.error.as_deref().map(Value::to_prose);
     let error = error.map(|error| format!(", {}", shortened(&error, VALUE_CHARS_MAX)));
     let latency = reply.time.saturating_sub(invocation.time);
     let latency_suffix =

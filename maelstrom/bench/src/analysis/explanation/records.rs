@@ -80,7 +80,7 @@ impl<'a> Records<'a> {
     pub fn last_kill(&self, node: &str, from: Duration, to: Duration) -> Option<usize> {
         let mut faults = self.faults.iter();
         faults.rposition(|fault| {
-            fault.name == "kill" && (from..=to).contains(&fault.from) && fault.hits(node)
+            fault.name == "kill" && (from..=to).contains(&fault.from) && fault.affects(node)
         })
     }
 
@@ -154,7 +154,10 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the invocation and the completion of an operation, given either one.
-    pub fn pair(&self, operation: &Operation) -> (&'a Operation, Option<&'a Operation>) {
+    pub fn invocation_and_completion(
+        &self,
+        operation: &Operation,
+    ) -> (&'a Operation, Option<&'a Operation>) {
         let entry = self.history.get(operation.index);
         let entry = entry.expect("the operation is an entry of the history");
         match self.history.invocation(entry) {
@@ -165,7 +168,7 @@ impl<'a> Records<'a> {
 
     /// Returns the completion of an operation if it succeeded.
     pub fn ok_completion(&self, operation: &Operation) -> Option<&'a Operation> {
-        self.pair(operation)
+        self.invocation_and_completion(operation)
             .1
             .filter(|completion| completion.kind == Kind::Ok)
     }
@@ -301,7 +304,7 @@ impl<'a> Records<'a> {
         );
         let [_, receiver] = self.table.ends(message);
         let mut faults = self.faults.iter().filter(|fault| fault.name == kind);
-        faults.rfind(|fault| fault.hits(receiver) && fault.overlaps(sent_at, ended_at))
+        faults.rfind(|fault| fault.affects(receiver) && fault.overlaps(sent_at, ended_at))
     }
 }
 

@@ -16,7 +16,7 @@ impl Results {
         let explain = || Explanation::of(self, history, messages);
         self.diagnosis = self.uses_workload_findings().then(explain).flatten();
         let clients = messages
-            .map(|messages| messages.ends_of_processes(history))
+            .map(|messages| messages.endpoints_by_process(history))
             .into_iter()
             .flat_map(|[client_by_process, _node_by_process]| client_by_process)
             .map(|(process, name)| (process, name.to_owned()));

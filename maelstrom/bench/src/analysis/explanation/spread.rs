@@ -126,7 +126,7 @@ impl<'a> Spread<'a> {
 
     /// Returns a clause that explains why the value did not reach `node`.
     pub fn describe_failed_attempts(&self, node: usize) -> String {
-        failed_attempts(self.table, &self.undelivered_to(node))
+        describe_undelivered(self.table, &self.undelivered_to(node))
     }
 }
 
@@ -141,7 +141,7 @@ fn abbreviated_list(mut nodes: Vec<String>) -> String {
 
 /// Returns a clause that explains why a value did not reach a node. `undelivered_rows` lists the messages that tried to
 /// bring the value to that node.
-pub(super) fn failed_attempts(table: &MessageTable, undelivered_rows: &[usize]) -> String {
+pub(super) fn describe_undelivered(table: &MessageTable, undelivered_rows: &[usize]) -> String {
     let Some(last) = undelivered_rows.last().map(|&row| &table.rows[row]) else {
         return "no node sent it there".to_owned();
     };

@@ -207,7 +207,7 @@ impl Display for OperationSummary<'_> {
         let error = self
             .completion
             .and_then(|completion| completion.error.as_deref());
-        let error = error.map(|error| shortened(&error.words(), MAX_VALUE_CHARS));
+        let error = error.map(|error| shortened(&error.to_prose(), MAX_VALUE_CHARS));
         let separator = if text.is_empty() { "" } else { " · " };
         match error.filter(|error| !error.is_empty()) {
             Some(error) => write!(f, "{separator}{error}"),

@@ -165,7 +165,7 @@ impl ValueStats {
         );
 
         let has_value = |node: usize, value: i64| {
-            receipts.contains_key(&(node, value)) || traced_values.was_read_on(node, value)
+            receipts.contains_key(&(node, value)) || traced_values.has_sighting(node, value)
         };
         let is_incomplete = |&&value: &&i64| nodes.iter().any(|&node| !has_value(node, value));
         let add_times = || origins.values().map(|origin| origin.at_us);

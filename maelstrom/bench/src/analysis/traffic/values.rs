@@ -77,7 +77,7 @@ impl TracedValues {
     }
 
     /// Returns whether there was a sighting of `value` on `node`.
-    pub fn was_read_on(&self, node: usize, value: i64) -> bool {
+    pub fn has_sighting(&self, node: usize, value: i64) -> bool {
         self.sightings.contains_key(&(node, value))
     }
 

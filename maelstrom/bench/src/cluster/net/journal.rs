@@ -157,7 +157,7 @@ impl Journal {
     }
 
     /// Returns the number of messages that were omitted from the message log because the log was full.
-    pub(crate) fn omitted_from_log(&self) -> u64 {
+    pub(crate) fn omitted_message_count(&self) -> u64 {
         // Message IDs count up from 0, so the first omitted ID equals the number of messages in the log.
         let first_omitted_id = self.log.as_ref().and_then(MessageLog::first_omitted);
         first_omitted_id.map_or(0, |id| self.all().sent - id)

@@ -141,7 +141,7 @@ impl Schedule {
     /// # Errors
     ///
     /// Returns an error that names the first rate above `max`.
-    pub fn with_rates_up_to(self, max: f64) -> Result<Schedule, String> {
+    pub fn require_rates_up_to(self, max: f64) -> Result<Schedule, String> {
         let excessive_rate = self
             .commands
             .iter()
@@ -152,6 +152,12 @@ impl Schedule {
         excessive_rate.map_or(Ok(self), |rate| {
             Err(format!("rate must be from 0 to {max}, not {rate:?}"))
         })
+    }
+
+    /// Deprecated name of [`Self::require_rates_up_to`].
+    #[deprecated(since = "0.2.0", note = "renamed to `require_rates_up_to`")]
+    pub fn with_rates_up_to(self, max: f64) -> Result<Schedule, String> {
+        self.require_rates_up_to(max)
     }
 
     /// Returns the number of remaining commands.

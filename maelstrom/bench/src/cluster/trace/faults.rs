@@ -74,7 +74,7 @@ impl FaultInterval {
     }
 
     /// Returns whether the fault affected the node, one of its links, or the whole network.
-    pub(crate) fn hits(&self, node: &str) -> bool {
+    pub(crate) fn affects(&self, node: &str) -> bool {
         let affects_whole_network = self.nodes.is_empty() && self.blocked.is_empty();
         let contains_node = |senders: &BTreeSet<String>| senders.contains(node);
         affects_whole_network

@@ -295,7 +295,7 @@ impl MessageTable {
 
     /// Returns two maps whose keys are the history's client process numbers. The first map gives the name of the
     /// process's own endpoint, such as `c3`. The second map gives the last node that the process contacted.
-    pub fn ends_of_processes(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
+    pub fn endpoints_by_process(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
         let (mut endpoints_by_process, rows) = (BTreeMap::new(), self.rows.iter());
         for row in rows.filter(|row| roles[row.src] == EndpointRole::Client) {

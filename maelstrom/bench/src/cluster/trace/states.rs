@@ -61,7 +61,7 @@ pub enum StateUpdate {
 
 impl StateUpdate {
     /// Parses a stderr line of the form `state {…}` or `state += {…}`. Returns `None` for any other line.
-    pub(crate) fn in_log_line(line: &str) -> Option<StateUpdate> {
+    pub(crate) fn parse_log_line(line: &str) -> Option<StateUpdate> {
         let rest = line.strip_prefix("state ")?;
         match rest.trim_start().strip_prefix(CHANGE_MARKER) {
             Some(change) => Some(StateUpdate::Change(json_object(change)?.to_owned())),
@@ -266,7 +266,7 @@ mod tests {
             ("state 7", None),
             ("the state {}", None),
         ] {
-            assert_eq!(StateUpdate::in_log_line(line), update, "{line}");
+            assert_eq!(StateUpdate::parse_log_line(line), update, "{line}");
         }
     }
 

@@ -82,7 +82,7 @@ mod tests {
                 expected
             );
         }
-        let settings_without_nodes = Settings::of_history(&Echo);
+        let settings_without_nodes = Settings::with_unknown_nodes(&Echo);
         assert_eq!(
             add_node_names(
                 "process 3",

@@ -71,7 +71,7 @@ proptest! {
         // Kafka and the transactional workloads use other operations, so they have separate property tests.
         let workload_names = ["broadcast", "echo", "g-counter", "g-set", "unique-ids"];
         for workload in built_in().iter().filter(|workload| workload_names.contains(&workload.name())) {
-            let settings = Settings::of_history(&**workload);
+            let settings = Settings::with_unknown_nodes(&**workload);
             let results = check(&history, &**workload, &settings, None);
             // `check` catches a checker's panic, and reports it as a `CheckerError`.
             let has_panicked = results.workload_as::<CheckerError>().is_some();

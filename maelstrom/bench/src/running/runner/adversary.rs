@@ -52,7 +52,7 @@ impl Run<'_> {
         let Some(mut attack) = self.attack.take() else {
             return Ok(());
         };
-        self.with_faults(|_, cx| attack.end(cx))?;
+        self.update_faults(|_, cx| attack.end(cx))?;
         self.plan.moves = attack.moves;
         self.net.intercept(false);
         self.cap_operation_timeouts(self.rules.timeout);
@@ -77,7 +77,7 @@ impl Run<'_> {
 
     fn run_adversary_step(&mut self, now: Duration) -> Result<()> {
         let mut attack = self.attack.take().expect("the adversary is active");
-        let result = self.with_faults(|_, cx| attack.run_next_task(now, cx));
+        let result = self.update_faults(|_, cx| attack.run_next_task(now, cx));
         let requests = attack.take_requests();
         self.attack = Some(attack);
         result?;
@@ -133,12 +133,15 @@ impl Run<'_> {
         let Some(mut invocation) = probe.remaining_operations.pop_front() else {
             return Ok(());
         };
-        if probe.request.is_isolated {
+        if probe.request.is_node_isolated {
             invocation = invocation.with(TO_ISOLATED_NODE, true);
         }
         if let Some(attack) = &mut self.attack {
             let index = self.history.len();
-            attack.moves.operations.insert(index, probe.request.cause);
+            attack
+                .moves
+                .moves_by_invocation
+                .insert(index, probe.request.cause);
         }
         self.workers[worker].probe = Some(probe);
         self.begin_operation(worker, self.now(), invocation)

@@ -92,7 +92,7 @@ pub(super) enum Purpose {
     /// The call is the node's `init` request.
     Init,
     /// The call is the workload's setup request, such as `topology`. The field is the expected reply type.
-    SetUp(Cow<'static, str>),
+    Setup(Cow<'static, str>),
     /// The call only passes information to the node. The content of the reply is ignored.
     Notification,
     /// The call is part of a client operation. The field is the index of the *worker* that executes the operation. A
@@ -122,8 +122,8 @@ pub(super) fn encode_request(mut body: Json, msg_id: u64) -> Body {
 impl Run<'_> {
     /// Registers a new client under the next unused name, such as `c7`.
     pub(super) fn open_client(&mut self) -> EndpointId {
-        let name = format!("c{}", self.next_client);
-        self.next_client += 1;
+        let name = format!("c{}", self.next_client_number);
+        self.next_client_number += 1;
         self.net.register(&name, Role::Client)
     }
 
@@ -353,7 +353,7 @@ impl Run<'_> {
             Purpose::Init => {
                 self.net.unregister(client);
                 if let Err(problem) = self.check_init_reply(node, outcome) {
-                    self.end_restart(node, client);
+                    self.end_restart_if_waiting_on(node, client);
                     return if self.is_interactive() {
                         self.observer.warning(&format!("{problem:#}"));
                         Ok(())
@@ -367,11 +367,11 @@ impl Run<'_> {
                 Ok(())
             }
             Purpose::Notification => {
-                self.end_restart(node, client);
+                self.end_restart_if_waiting_on(node, client);
                 self.net.unregister(client);
                 Ok(())
             }
-            Purpose::SetUp(reply_type) => self.check_setup_reply(node, &reply_type, outcome),
+            Purpose::Setup(reply_type) => self.check_setup_reply(node, &reply_type, outcome),
             Purpose::Operation(worker) => self.continue_operation(worker, outcome),
             Purpose::ManualRequest(response_sender) => {
                 self.net.unregister(client);

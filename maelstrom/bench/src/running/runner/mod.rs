@@ -139,7 +139,7 @@ struct Run<'a> {
     /// The start of the history, according to the host's clock.
     origin: Duration,
     /// The number in the name of the next client, such as 3 for `c3`.
-    next_client: usize,
+    next_client_number: usize,
     warnings: Warnings,
     /// Looks for bugs that Maelstrom's checkers miss, and reports these bugs as warnings.
     audit: Audit,
@@ -157,7 +157,7 @@ struct Run<'a> {
     is_final_phase: bool,
     /// The time at which the runner began to wait for the cluster to recover. That wait starts once all faults are
     /// healed, and ends when the final phase begins.
-    final_wait_start: Option<Duration>,
+    recovery_wait_started_at: Option<Duration>,
     traffic_counts: TrafficCounts,
     /// For each node, whether the node is down.
     is_down: Vec<bool>,
@@ -224,7 +224,7 @@ impl<'a> Run<'a> {
             history: History::default(),
             stderr: StderrRecorder::default(),
             origin: Duration::ZERO,
-            next_client: 0,
+            next_client_number: 0,
             warnings: Warnings::default(),
             audit,
             node_ids_json: None,
@@ -234,7 +234,7 @@ impl<'a> Run<'a> {
             pauses: 0,
             operations_generated: 0,
             is_final_phase: false,
-            final_wait_start: None,
+            recovery_wait_started_at: None,
             traffic_counts: TrafficCounts::new(node_count),
             is_down: vec![false; node_count],
             steering_state: SteeringState::default(),
@@ -434,18 +434,18 @@ impl<'a> Run<'a> {
                 Ok(())
             }
             Event::Exited { node, report } => Err(self.node_exit_error(node, &report)),
-            Event::Crash { node } => self.with_faults(|_, cx| kill_and_restart(node, cx)),
+            Event::Crash { node } => self.update_faults(|_, cx| kill_and_restart(node, cx)),
             Event::TimeReached | Event::Woken => Ok(()),
         }
     }
 
     fn heal_faults(&mut self) -> Result<()> {
-        self.with_faults(Nemesis::heal)
+        self.update_faults(Nemesis::heal)
     }
 
     /// Calls `callback`, which starts or ends faults. Then adds the returned fault records to the history, and carries
     /// out the actions that `callback` requested, such as killing a node.
-    fn with_faults(
+    fn update_faults(
         &mut self,
         callback: impl FnOnce(&mut Nemesis, &mut FaultContext<'_>) -> Vec<FaultRecord>,
     ) -> Result<()> {

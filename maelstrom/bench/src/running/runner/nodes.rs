@@ -52,7 +52,7 @@ impl Run<'_> {
                 setup = self.encode_setup_request(node);
             }
             if let Some((request, reply_type)) = setup.clone() {
-                self.call_encoded(client, node, request, 1, Purpose::SetUp(reply_type));
+                self.call_encoded(client, node, request, 1, Purpose::Setup(reply_type));
             }
         }
         self.await_calls().await
@@ -118,7 +118,7 @@ impl Run<'_> {
     }
 
     /// Writes a message to a node's stdin immediately.
-    pub(super) fn deliver_to_node(&mut self, node: usize, message: Message) {
+    pub(super) fn deliver_to_node_now(&mut self, node: usize, message: Message) {
         let mut line = Vec::with_capacity(message.body.len() + 96);
         let (src, dest) = (self.net.name(message.src), self.net.name(message.dest));
         let mut write = || -> io::Result<()> {

@@ -92,7 +92,7 @@ impl Run<'_> {
     pub(super) async fn run_final_phase(&mut self, phase: FinalPhase) -> Result<()> {
         self.heal_faults()?;
         self.observer.milestone("Waiting for recovery...");
-        self.final_wait_start = Some(self.now());
+        self.recovery_wait_started_at = Some(self.now());
         self.idle_until(self.now() + RECOVERY_PERIOD).await?;
         self.generator = Some(phase.generator);
         self.is_final_phase = true;
@@ -193,7 +193,7 @@ impl Run<'_> {
             match self.plan.nemesis.next_at().filter(should_apply) {
                 Some(at) if at > now => return Ok(Some(at)),
                 Some(_) => {
-                    self.with_faults(|nemesis, cx| nemesis.act(now, cx).into_iter().collect())?;
+                    self.update_faults(|nemesis, cx| nemesis.act(now, cx).into_iter().collect())?;
                     // The nemesis also takes a turn in the threads' round-robin order.
                     self.threads.dispatch(None);
                 }

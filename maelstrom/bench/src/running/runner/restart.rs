@@ -64,13 +64,13 @@ impl Run<'_> {
             }) if *client != message.src && !is_from_service && !is_reply(&message.body) => {
                 held_messages.push(message);
             }
-            _ => self.deliver_to_node(node, message),
+            _ => self.deliver_to_node_now(node, message),
         }
     }
 
     /// Handles the end of a call from `client` to `node`. If the node's restart was waiting for that call, ends the
     /// restart and delivers the held messages.
-    pub(super) fn end_restart(&mut self, node: usize, client: EndpointId) {
+    pub(super) fn end_restart_if_waiting_on(&mut self, node: usize, client: EndpointId) {
         if self
             .pending_restarts
             .get(&node)
@@ -78,7 +78,7 @@ impl Run<'_> {
             && let Some(PendingRestart { held_messages, .. }) = self.pending_restarts.remove(&node)
         {
             for message in held_messages {
-                self.deliver_to_node(node, message);
+                self.deliver_to_node_now(node, message);
             }
         }
     }

@@ -286,7 +286,7 @@ impl Run<'_> {
             Ok(endpoint) => endpoint,
             Err(SendError::Gone(_) | SendError::Unknown(_)) => {
                 if let Some(Ok(number)) = name.strip_prefix('c').map(str::parse::<usize>) {
-                    self.next_client = self.next_client.max(number + 1);
+                    self.next_client_number = self.next_client_number.max(number + 1);
                 }
                 self.net.register(name, Role::Client)
             }
@@ -295,7 +295,7 @@ impl Run<'_> {
 
     fn replay_delivery(&mut self, message: Message) {
         match self.net.role(message.dest) {
-            Role::Node => self.deliver_to_node(message.dest.index(), message),
+            Role::Node => self.deliver_to_node_now(message.dest.index(), message),
             // Let the service handle the request, so that the service's state is restored. Discard the reply, which is
             // already in the recording.
             Role::Service => {
@@ -348,7 +348,7 @@ impl Run<'_> {
             .filter(|op| !op.is_client())
             .cloned()
             .collect();
-        self.with_faults(|nemesis, cx| nemesis.adopt(&faults, cx))?;
+        self.update_faults(|nemesis, cx| nemesis.adopt(&faults, cx))?;
         let now = self.host.now();
         for message in in_flight.into_values() {
             let is_client = |endpoint| self.net.role(endpoint) == Role::Client;

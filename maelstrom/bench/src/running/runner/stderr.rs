@@ -65,7 +65,7 @@ impl Run<'_> {
                 .extend(lines.filter(|(line, _)| early_quota.try_charge(line.text.len())));
         }
         for (line, next_message_id) in std::mem::take(early_lines).into_iter().chain(lines) {
-            match StateUpdate::in_log_line(&line.text) {
+            match StateUpdate::parse_log_line(&line.text) {
                 Some(update) => self.record_state(&line, update),
                 None => self.record_log_line(&line, next_message_id),
             }

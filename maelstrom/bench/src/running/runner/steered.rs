@@ -51,7 +51,7 @@ impl Default for SteeringState {
 }
 
 impl Response {
-    pub(super) fn of(outcome: &CallOutcome) -> Response {
+    pub(super) fn from_outcome(outcome: &CallOutcome) -> Response {
         match outcome {
             CallOutcome::Reply(body) => Response::Reply(body.clone()),
             CallOutcome::Error(code, text) => {
@@ -237,7 +237,7 @@ impl Run<'_> {
                     control.release_all();
                 }
             }
-            _ => return self.with_faults(|nemesis, cx| nemesis.execute(command, cx)),
+            _ => return self.update_faults(|nemesis, cx| nemesis.execute(command, cx)),
         }
         Ok(())
     }
@@ -333,7 +333,7 @@ impl Run<'_> {
         response_sender: Option<Sender<Response>>,
         outcome: &CallOutcome,
     ) {
-        let response = Response::of(outcome);
+        let response = Response::from_outcome(outcome);
         let body = match &response {
             Response::Reply(body) => body.clone(),
             _ => Json::Null,

@@ -10,7 +10,7 @@ use crate::store::{MESSAGES_FILE, STATES_FILE};
 impl Run<'_> {
     /// Adds a single warning if either log was full and had to omit entries.
     pub(super) fn warn_if_truncated(&mut self) {
-        let omitted_messages = self.net.journal().omitted_from_log();
+        let omitted_messages = self.net.journal().omitted_message_count();
         let mut limits_reached = Vec::new();
         if omitted_messages > 0 {
             limits_reached.push(format!(

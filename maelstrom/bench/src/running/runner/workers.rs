@@ -134,7 +134,7 @@ impl Run<'_> {
         let rules = &self.rules;
         let worker = &mut self.workers[worker_index];
         if let Some(response_sender) = worker.response_sender.take() {
-            respond(response_sender, Response::of(&outcome));
+            respond(response_sender, Response::from_outcome(&outcome));
         }
         let invocation = worker
             .invocation

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result, bail};
 
-use super::{RunDirectory, files, write_warnings};
+use super::{RunDirectory, files, warnings_for_failed_writes};
 
 impl RunDirectory {
     /// Points the store's `latest` links at this run. Returns a warning for each link that cannot be updated. Only the
@@ -20,7 +20,7 @@ impl RunDirectory {
         if self.has_linked_latest.swap(true, Ordering::Relaxed) {
             return Vec::new();
         }
-        write_warnings([
+        warnings_for_failed_writes([
             self.link(&root.join("latest")),
             self.link(&workload_directory.join("latest")),
             // Leave `current` unchanged, but warn if it is a real directory instead of a link.
@@ -43,7 +43,7 @@ impl RunDirectory {
                 files::link(&Path::new("..").join(relative_path), temp_path)
             })
         };
-        write_warnings([
+        warnings_for_failed_writes([
             self.link(&root.join("latest")),
             self.link(&root.join("current")),
             link_workload(),

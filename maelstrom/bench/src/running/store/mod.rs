@@ -47,7 +47,7 @@ pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
 const RECORD_FILE: &str = "test.json";
 
 /// The name of the log file in Eddy's runs.
-const LOG_FILE: &str = "eddy.log";
+const EDDY_LOG_FILE: &str = "eddy.log";
 
 /// The name of the log file in Maelstrom's runs.
 const MAELSTROM_LOG_FILE: &str = "jepsen.log";
@@ -236,11 +236,14 @@ impl RunDirectory {
     ///
     /// Returns an error if the file cannot be created.
     pub fn log_stream(&self) -> Result<LineStream<String>> {
-        let log = LineStream::create(&self.file(LOG_FILE), |text: &String, line: &mut String| {
-            line.push_str(text);
-        })?;
+        let log = LineStream::create(
+            &self.file(EDDY_LOG_FILE),
+            |text: &String, line: &mut String| {
+                line.push_str(text);
+            },
+        )?;
         // Ignore errors, because only scripts written for Maelstrom need the link.
-        let _ = files::link(LOG_FILE.as_ref(), &self.file(MAELSTROM_LOG_FILE));
+        let _ = files::link(EDDY_LOG_FILE.as_ref(), &self.file(MAELSTROM_LOG_FILE));
         Ok(log)
     }
 
@@ -262,7 +265,7 @@ impl RunDirectory {
                 Operation::write_compact_json,
             ));
         }
-        warnings.extend(write_warnings(attempts));
+        warnings.extend(warnings_for_failed_writes(attempts));
         warnings
     }
 
@@ -283,7 +286,7 @@ impl RunDirectory {
     /// Writes `results` to `results.edn` in Maelstrom's format. Writes `json`, which also has Eddy's additional data,
     /// to `results.json`. Returns a warning for each file that could not be written.
     pub fn write_results(&self, results: &Results, json: &serde_json::Value) -> Vec<String> {
-        write_warnings([
+        warnings_for_failed_writes([
             self.write("results.edn", &format!("{results:#}\n")),
             self.write("results.json", &format!("{json:#}\n")),
         ])
@@ -332,7 +335,7 @@ pub fn create_in_store(root: &Path, directory: &Path) -> std::io::Result<()> {
 }
 
 /// Returns a warning for each write that failed.
-pub fn write_warnings(results: impl IntoIterator<Item = Result<()>>) -> Vec<String> {
+pub fn warnings_for_failed_writes(results: impl IntoIterator<Item = Result<()>>) -> Vec<String> {
     let failures = results.into_iter().filter_map(Result::err);
     failures
         .map(|error| format!("not written: {error:#}"))

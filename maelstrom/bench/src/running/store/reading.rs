@@ -8,8 +8,8 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::{
-    FAILURE_FILE, LOG_FILE, LOGS_FILE, MAELSTROM_LOG_FILE, RECORD_FILE, RunDirectory, RunRecord,
-    RunState, STATES_FILE, files, upstream, value_at,
+    EDDY_LOG_FILE, FAILURE_FILE, LOGS_FILE, MAELSTROM_LOG_FILE, RECORD_FILE, RunDirectory,
+    RunRecord, RunState, STATES_FILE, files, upstream, value_at,
 };
 use crate::edn::{self, Value};
 use crate::history::{self, History};
@@ -30,7 +30,7 @@ impl RunDirectory {
     pub fn record(&self) -> Result<Option<RunRecord>> {
         let path = self.file(RECORD_FILE);
         if !path.is_file() {
-            return Ok(upstream::record(&self.file(MAELSTROM_LOG_FILE)));
+            return Ok(upstream::read_record(&self.file(MAELSTROM_LOG_FILE)));
         }
         let read = || -> Result<RunRecord> {
             let text = self.read(RECORD_FILE)?;
@@ -152,7 +152,7 @@ impl RunDirectory {
         let is_running = match File::open(self.file(RECORD_FILE)) {
             Ok(record) => files::is_locked(&record),
             Err(_) => {
-                !exists(LOG_FILE) && upstream::is_being_written(&self.file(MAELSTROM_LOG_FILE))
+                !exists(EDDY_LOG_FILE) && upstream::is_being_written(&self.file(MAELSTROM_LOG_FILE))
             }
         };
         if is_running {

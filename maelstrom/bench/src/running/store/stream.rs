@@ -63,7 +63,7 @@ impl<T: Send + 'static> LineStream<T> {
     /// # Errors
     ///
     /// Returns the same errors as [`finish`](Self::finish).
-    pub(crate) fn write_all(self, items: &[T]) -> Result<()>
+    pub(crate) fn push_all_and_finish(self, items: &[T]) -> Result<()>
     where
         T: Clone,
     {

@@ -100,7 +100,7 @@ fn state_reflects_lock_and_stored_files() {
     assert_eq!(second_handle.state(), RunState::Aborted(reason));
 
     let history = history(ECHO_HISTORY);
-    let results = check::check(&history, &Echo, &Settings::of_history(&Echo), None);
+    let results = check::check(&history, &Echo, &Settings::with_unknown_nodes(&Echo), None);
     assert_eq!(
         second_handle.write_results(&results, &results.to_json()),
         NO_WARNINGS
@@ -221,7 +221,7 @@ fn error_messages_mention_the_missing_or_invalid_file() {
 #[test]
 fn results_json_includes_run_details() {
     let history = history(&ECHO_HISTORY.replace("{:echo 1}", "{:echo 9}"));
-    let mut results = check::check(&history, &Echo, &Settings::of_history(&Echo), None);
+    let mut results = check::check(&history, &Echo, &Settings::with_unknown_nodes(&Echo), None);
     results.interrupt(Duration::from_secs(2));
     let warnings = [Warning {
         kind: WarningKind::LateReply,

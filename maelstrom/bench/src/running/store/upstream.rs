@@ -47,7 +47,7 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
 ];
 
 /// Reconstructs a run's parameters from its log. Returns `None` if the file cannot be read or is not a Maelstrom log.
-pub(super) fn record(log: &Path) -> Option<RunRecord> {
+pub(super) fn read_record(log: &Path) -> Option<RunRecord> {
     let text = read_excerpt(log, SeekFrom::Start(0))?;
     let (_, test_options) = text.split_once("Running test:\n")?;
     let test_options = Options::read(test_options);

@@ -149,7 +149,7 @@ pub(super) fn phases_with_final_reads(
 /// Returns the phases of a workload that tests a set. The main phase is an even mix of reads and writes. The writes use
 /// the operation name `write_function`, and add the elements 0, 1, 2, and so on. In the final phase, every thread reads
 /// the set once.
-pub(super) fn set_phases(settings: &Settings, write_function: &'static str) -> Phases {
+pub(super) fn phases_for_set_workload(settings: &Settings, write_function: &'static str) -> Phases {
     let mut values = 0_u64..;
     let stream = move |rng: &mut ChaCha8Rng| {
         if rng.random::<bool>() {
@@ -164,7 +164,7 @@ pub(super) fn set_phases(settings: &Settings, write_function: &'static str) -> P
 /// Converts `access` into an operation on a set. An access is a read or write that comes from the *adversary*, a
 /// nemesis that also sends requests. A write gets the operation name `write_function`. The key in `access` is ignored,
 /// because a set has no keys.
-pub(super) fn set_probe(access: Access, write_function: &'static str) -> Invocation {
+pub(super) fn probe_for_set_workload(access: Access, write_function: &'static str) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),
         Access::Write(_, value) => Invocation::new(write_function, value),

@@ -47,8 +47,14 @@ impl Settings {
 
     /// Returns the default settings for `workload`, with an empty node list. Use them to check a history if the
     /// settings of its run are unknown.
-    pub fn of_history(workload: &dyn Workload) -> Settings {
+    pub fn with_unknown_nodes(workload: &dyn Workload) -> Settings {
         Settings::new(workload, Vec::new())
+    }
+
+    /// Deprecated name of [`Self::with_unknown_nodes`].
+    #[deprecated(since = "0.2.0", note = "renamed to `with_unknown_nodes`")]
+    pub fn of_history(workload: &dyn Workload) -> Settings {
+        Self::with_unknown_nodes(workload)
     }
 
     /// Returns an error if there are fewer client threads than nodes. The error message starts with `reason`, which
@@ -128,7 +134,7 @@ impl OptionSpec {
     }
 
     /// Returns this option with an upper limit, so that it rejects integers above `limit`.
-    pub(crate) fn up_to(self, limit: Limit) -> OptionSpec {
+    pub(crate) fn with_limit(self, limit: Limit) -> OptionSpec {
         OptionSpec {
             limit: Some(limit),
             ..self
@@ -237,7 +243,10 @@ mod tests {
     fn new_settings_use_option_defaults() {
         let settings = Settings::new(&Kafka, vec!["n0".to_owned()]);
         assert_eq!(settings.options.get::<usize>("key-count"), 10);
-        assert_eq!(Settings::of_history(&Echo).options, Options::default());
+        assert_eq!(
+            Settings::with_unknown_nodes(&Echo).options,
+            Options::default()
+        );
     }
 
     #[test]
@@ -246,7 +255,7 @@ mod tests {
         settings.concurrency = 3;
         let nodes = [0, 1, 2, 3, 4, 5].map(|process| settings.node_of(process).unwrap());
         assert_eq!(nodes, ["n0", "n1", "n0", "n0", "n1", "n0"]);
-        assert_eq!(Settings::of_history(&Echo).node_of(7), None);
+        assert_eq!(Settings::with_unknown_nodes(&Echo).node_of(7), None);
     }
 
     #[test]

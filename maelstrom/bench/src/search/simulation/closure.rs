@@ -61,7 +61,7 @@ pub(super) fn replay(scenario: &dyn Fn(), reduction: &Reduction) -> Result<Run> 
     // `intercept` aborts the closure by unwinding, so a panic is expected here.
     let _ = catch_panic_quietly(scenario);
     // Discard the statistics of the probe's runs.
-    tally::take_record();
+    tally::take_seed_record();
     CALL.take()
         .and_then(|call| call.reduced_run)
         .context("the closure did not finish the reduced run")

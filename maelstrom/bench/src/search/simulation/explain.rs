@@ -20,7 +20,7 @@ pub fn story(run: &Run) -> Vec<String> {
 /// on every call. Returns `None` if the run cannot be replayed, or if there is no anomaly to explain.
 pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
     let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
-    explained_replay(Reduction::default(), &replay)?
+    replay_and_explain(Reduction::default(), &replay)?
         .results
         .diagnosis
 }
@@ -28,7 +28,7 @@ pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
 /// Replays a run, keeping only the operations and faults that `reduction` selects. If the replayed run shows an
 /// anomaly, this function adds an explanation to its results, and verifies the suspected cause with more replays.
 /// Returns `None` if the replay cannot be performed.
-pub(super) fn explained_replay(mut reduction: Reduction, replay: Replay<'_>) -> Option<Run> {
+pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -> Option<Run> {
     // Record the nodes' states, so that a report can show them.
     reduction.watches_states = true;
     let mut run = replay(&reduction).ok()?;

@@ -36,7 +36,7 @@ impl Load {
         let settings = Settings {
             rate: 10.0,
             time_limit: secs(10),
-            ..Settings::of_history(&*workload)
+            ..Settings::with_unknown_nodes(&*workload)
         };
         Load {
             workload,

@@ -320,7 +320,7 @@ impl Run {
 
     /// Stores this failed run under `EDDY_REPORT_DIR`. `command` is the command line that replays the run. Returns a
     /// line for the user, which says either how to render the run's report or why the run could not be stored.
-    pub(super) fn store_failure(&self, command: &str) -> String {
+    pub(super) fn store_failed_run(&self, command: &str) -> String {
         let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
         match self.store(Path::new(&root), &self.record(Some(command)), None) {
             Ok(results_path) => {
@@ -362,12 +362,14 @@ impl Run {
         }
         let states = StateLog::of(self.states());
         if !states.reports.is_empty() {
-            directory.state_stream()?.write_all(&states.reports)?;
+            directory
+                .state_stream()?
+                .push_all_and_finish(&states.reports)?;
         }
         if !self.outcome.log.lines.is_empty() {
             directory
                 .node_log_stream()?
-                .write_all(&self.outcome.log.lines)?;
+                .push_all_and_finish(&self.outcome.log.lines)?;
         }
         let history = self.history();
         let mut results = self.results.clone();

@@ -25,7 +25,7 @@ pub(super) const NONDETERMINISM_HINT: &str = "A node may use only its own random
      and a HashMap's order changes between runs.";
 
 /// The reporter for one scenario. It prints the scenario's progress and result.
-pub(super) struct Scenario {
+pub(super) struct ScenarioReporter {
     /// The test's module path and name, such as `faults::nothing_is_lost`.
     pub(super) name: String,
     /// The command that runs the test binary.
@@ -48,14 +48,14 @@ pub(super) struct Failure {
     pub(super) panic: Box<dyn Any + Send>,
 }
 
-impl Scenario {
+impl ScenarioReporter {
     /// Returns the scenario of the current test. Its name comes from the current thread, because Rust's test harness
     /// names each thread after its test.
     #[expect(
         clippy::disallowed_methods,
         reason = "the report shows how long a scenario takes"
     )]
-    pub(super) fn current() -> Scenario {
+    pub(super) fn current() -> ScenarioReporter {
         let name = std::thread::current()
             .name()
             .unwrap_or("scenario")
@@ -78,7 +78,7 @@ impl Scenario {
             ),
             None => (executable.display().to_string(), program),
         };
-        Scenario {
+        ScenarioReporter {
             name,
             command,
             heading,
@@ -95,7 +95,7 @@ impl Scenario {
     /// Returns the command that reruns this test, prefixed with `env_assignment`. That assignment, such as
     /// `EDDY_SEED=7`, selects the run to replay.
     pub(super) fn replay_command_with_env(&self, env_assignment: &str) -> String {
-        let Scenario { name, command, .. } = self;
+        let ScenarioReporter { name, command, .. } = self;
         let separator = if command.starts_with("cargo ") {
             "-- "
         } else {
@@ -246,10 +246,10 @@ mod tests {
 
     #[test]
     fn replay_command_selects_exactly_one_test() {
-        let scenario = Scenario {
+        let scenario = ScenarioReporter {
             name: "faults::nothing_is_lost".to_owned(),
             command: "cargo test -q -p g-set --test g_set".to_owned(),
-            ..Scenario::current()
+            ..ScenarioReporter::current()
         };
         assert_eq!(
             scenario.replay_command(Seed(7)),

@@ -20,7 +20,7 @@ use std::sync::Mutex;
 
 use super::parallel::find_on_all_cores;
 use super::reduction::Reduction;
-use super::scenario::{Failure, NONDETERMINISM_HINT, Scenario};
+use super::scenario::{Failure, NONDETERMINISM_HINT, ScenarioReporter};
 use super::shard::Shard;
 use super::shrink;
 use super::tally::{self, SeedRecord, Totals};
@@ -46,8 +46,8 @@ pub fn for_each_seed(scenario: impl Fn(Seed) + Sync) -> Totals {
 ///
 /// Panics if the scenario panics.
 pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
-    // `Scenario` identifies the current test, and reports its progress and its result.
-    let reporter = Scenario::current();
+    // `ScenarioReporter` identifies the current test, and reports its progress and its result.
+    let reporter = ScenarioReporter::current();
     let seeds = match number_from_env("EDDY_SEED") {
         Some(seed) => vec![seed],
         None => {
@@ -152,7 +152,7 @@ impl FailedSeed {
 /// No lower failing seed can be missed, because seeds start in order and every started seed runs to completion.
 fn run_seeds(
     seeds: &[u64],
-    reporter: &Scenario,
+    reporter: &ScenarioReporter,
     scenario: &(impl Fn(Seed) + Sync),
 ) -> (Totals, Option<FailedSeed>) {
     const NOT_POISONED: &str = "the lock is not held while a scenario runs";
@@ -162,7 +162,7 @@ fn run_seeds(
         let run_scenario = || catch_unwind(AssertUnwindSafe(|| scenario(seed)));
         let outcome = watchdog::watch(run_scenario, || reporter.exit_on_hang(seed));
         progress.inc(1);
-        let record = tally::take_record();
+        let record = tally::take_seed_record();
         totals.lock().expect(NOT_POISONED).add(&record.totals);
         let panic = outcome.err()?;
         Some(FailedSeed {

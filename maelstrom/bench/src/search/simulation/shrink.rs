@@ -21,7 +21,7 @@ mod search;
 
 use anyhow::Result;
 
-use super::explain::{explained_replay, explanation_of};
+use super::explain::{explanation_of, replay_and_explain};
 use super::reduction::Reduction;
 use super::{Run, closure};
 pub use search::{Shrunk, shrink_replays};
@@ -60,7 +60,7 @@ pub(super) fn shrink_and_report(
     let Shrunk { reduction, trials } =
         shrink_replays(budget, Reduction::of_run(run_index), &replay)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay_command}");
-    let mut smallest_run = explained_replay(reduction, &replay)?;
+    let mut smallest_run = replay_and_explain(reduction, &replay)?;
     let explanation = explanation_of(&smallest_run);
     smallest_run
         .results
@@ -76,7 +76,7 @@ pub(super) fn shrink_and_report(
     lines.extend(explanation.replay_summary());
     lines.extend(smallest_run.results.log_lines());
     lines.push(format!("replay it: {command}"));
-    lines.push(smallest_run.store_failure(&command));
+    lines.push(smallest_run.store_failed_run(&command));
     Some(lines)
 }
 
@@ -124,5 +124,5 @@ pub fn shrink_with_reference(
     let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
     let reduction = shrink_replays(budget, Reduction::default(), &replay)?.reduction;
     let reference_run = closure::replay(&|| drop(simulate_reference()), &reduction).ok()?;
-    Some([explained_replay(reduction, &replay)?, reference_run])
+    Some([replay_and_explain(reduction, &replay)?, reference_run])
 }

@@ -59,9 +59,9 @@ impl RecordedAttack {
             failure_round: earlier_moves.map(|(id, _)| id.round()).max()?,
             moves: moves.first_move_times.keys().copied().collect(),
             witness_moves: invocations
-                .filter_map(|invocation| moves.operations.get(&invocation.index).copied())
+                .filter_map(|invocation| moves.moves_by_invocation.get(&invocation.index).copied())
                 .collect(),
-            request_moves: moves.operations.values().copied().collect(),
+            request_moves: moves.moves_by_invocation.values().copied().collect(),
         })
     }
 

@@ -68,7 +68,7 @@ pub(super) fn record_run_end(run: &Run) {
 }
 
 /// Returns this thread's record, and resets it.
-pub(super) fn take_record() -> SeedRecord {
+pub(super) fn take_seed_record() -> SeedRecord {
     SEED_RECORD.take()
 }
 

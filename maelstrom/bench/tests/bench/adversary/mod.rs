@@ -74,8 +74,8 @@ fn replication_flaws_are_found() {
 fn request_handling_flaws_are_found() {
     for flaw in [
         Flaw::LocalRead,
-        Flaw::Lease,
-        Flaw::ReplacedEntry,
+        Flaw::LeaseStartsLate,
+        Flaw::AcknowledgesReplacedEntry,
         Flaw::ForwardsAgain,
     ] {
         first_failing_seed(flaw);

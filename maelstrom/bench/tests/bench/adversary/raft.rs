@@ -15,10 +15,10 @@ pub enum Flaw {
     LocalRead,
     /// The leader answers reads from its own state while it holds a lease. The lease lasts too long, because it starts
     /// when a heartbeat is acknowledged instead of when the heartbeat is sent.
-    Lease,
+    LeaseStartsLate,
     /// The leader acknowledges a client's write even if a later leader has replaced the write's log entry. The first
     /// leader matches the entry to the client by index only, and ignores the term.
-    ReplacedEntry,
+    AcknowledgesReplacedEntry,
     /// If the leader's reply is late, a follower forwards the client's request again, so the request can run twice.
     ForwardsAgain,
     /// Voters do not compare logs.
@@ -285,7 +285,7 @@ impl State {
         let recent_acks = times.filter(|ack_time| ack_time.elapsed() < Duration::from_millis(350));
         let has_lease = 2 * (1 + recent_acks.count()) > cx.nodes().len()
             && self.term_at(self.commit_index) == self.term;
-        self.has_flaw(Flaw::LocalRead) || self.has_flaw(Flaw::Lease) && has_lease
+        self.has_flaw(Flaw::LocalRead) || self.has_flaw(Flaw::LeaseStartsLate) && has_lease
     }
 
     fn handle_message(&mut self, term: u64, message: Message, cx: &Context) {
@@ -417,7 +417,9 @@ impl State {
                 continue;
             };
             let is_write = matches!(operation, Operation::Write { .. });
-            if proposal_term != term && !(is_write && self.has_flaw(Flaw::ReplacedEntry)) {
+            if proposal_term != term
+                && !(is_write && self.has_flaw(Flaw::AcknowledgesReplacedEntry))
+            {
                 reply = Err(unknown_outcome());
             }
             let _ = reply_sender.send(reply);

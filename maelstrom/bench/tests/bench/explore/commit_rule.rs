@@ -19,7 +19,7 @@ use eddy_bench::simulation::{Load, Simulation};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-use super::assert_found;
+use super::assert_search_finds_bug;
 
 /// A node's log: the message at each offset.
 type Journal = BTreeMap<usize, Value>;
@@ -178,5 +178,5 @@ pub fn run(simulation: Simulation, is_broken: bool) {
 
 #[test]
 fn premature_commit_is_found() {
-    assert_found(&Scope::new(), "two messages have one offset", run);
+    assert_search_finds_bug(&Scope::new(), "two messages have one offset", run);
 }

@@ -14,7 +14,7 @@ use eddy_bench::simulation::{Load, Simulation};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-use super::assert_found;
+use super::assert_search_finds_bug;
 
 /// A log entry: a term and the appended value. The value is `None` for a no-op.
 type Entry = (u64, Option<u64>);
@@ -152,5 +152,5 @@ pub fn run(simulation: Simulation, is_broken: bool) {
 /// With the bug, some schedule makes two reads return incompatible lists. Without the bug, every schedule passes.
 #[test]
 fn search_finds_unsafe_commit_of_entry_from_earlier_term() {
-    assert_found(&Scope::new(), "incompatible", run);
+    assert_search_finds_bug(&Scope::new(), "incompatible", run);
 }

@@ -19,7 +19,7 @@ use eddy_bench::simulation::explore::{Scope, explore};
 /// that the correct version passes under all schedules.
 ///
 /// `run` runs one simulation. Its second argument is `true` for the buggy version and `false` for the correct version.
-fn assert_found(
+fn assert_search_finds_bug(
     scope: &Scope,
     expected_text: &str,
     run: impl Fn(Simulation, bool) + Sync + std::panic::RefUnwindSafe,

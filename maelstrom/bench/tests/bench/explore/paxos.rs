@@ -11,7 +11,7 @@ use eddy_bench::simulation::{Load, Simulation};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-use super::assert_found;
+use super::assert_search_finds_bug;
 
 /// The state that an acceptor must persist.
 #[derive(Clone, Copy, Debug, Default)]
@@ -146,5 +146,5 @@ pub fn run(simulation: Simulation, is_broken: bool) {
 
 #[test]
 fn search_finds_the_forgotten_promise_bug() {
-    assert_found(&Scope::new().crashes(1), "two values were chosen", run);
+    assert_search_finds_bug(&Scope::new().crashes(1), "two values were chosen", run);
 }

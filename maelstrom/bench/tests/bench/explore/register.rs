@@ -11,7 +11,7 @@ use eddy_bench::simulation::{Load, Simulation};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-use super::assert_found;
+use super::assert_search_finds_bug;
 
 /// The sequence number of a write, and the written value. There is only one writer, so the sequence number serves as a
 /// timestamp.
@@ -121,5 +121,5 @@ pub fn run(simulation: Simulation, is_broken: bool) {
 
 #[test]
 fn missing_write_back_is_found() {
-    assert_found(&Scope::new(), "not linearizable", run);
+    assert_search_finds_bug(&Scope::new(), "not linearizable", run);
 }

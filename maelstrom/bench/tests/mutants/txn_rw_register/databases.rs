@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use glomers::prelude::*;
 
 use super::Function::{R, W};
-use super::{Database, MicroOp, Registers, execute_buffered, last_writes, random_pause};
+use super::{Database, MicroOp, Registers, execute_buffered, last_write_per_key, random_pause};
 
 /// Executes transactions serially, which is correct.
 #[derive(Default)]
@@ -74,7 +74,7 @@ pub struct WritesBeforeReading(RefCell<Registers>);
 
 impl Database for WritesBeforeReading {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
-        self.0.borrow_mut().extend(last_writes(txn));
+        self.0.borrow_mut().extend(last_write_per_key(txn));
         for (_, key, value) in txn.iter_mut().filter(|(function, ..)| *function == R) {
             random_pause(cx).await;
             *value = self.0.borrow().get(key).copied();
@@ -100,7 +100,7 @@ impl Database for ReadsPendingWrites {
         let txn_id = self.next_txn_id.replace(self.next_txn_id.get() + 1);
         self.pending_writes
             .borrow_mut()
-            .insert(txn_id, last_writes(txn));
+            .insert(txn_id, last_write_per_key(txn));
         random_pause(cx).await;
         let writes = execute_buffered(txn, |key| {
             let pending_writes = self.pending_writes.borrow();
@@ -121,7 +121,7 @@ pub struct IgnoresOwnWrites(RefCell<Registers>);
 
 impl Database for IgnoresOwnWrites {
     async fn execute(&self, txn: &mut [MicroOp], _: &Context) -> Result<()> {
-        let writes = last_writes(txn);
+        let writes = last_write_per_key(txn);
         for (_, key, value) in txn.iter_mut().filter(|(function, ..)| *function == R) {
             *value = self.0.borrow().get(key).copied();
         }
@@ -217,7 +217,7 @@ impl Database for StaleReplica {
         if self.txn_count.get().is_multiple_of(20) {
             self.replica.replace(self.registers.borrow().clone());
         }
-        let is_read_only = last_writes(txn).is_empty();
+        let is_read_only = last_write_per_key(txn).is_empty();
         let source = if is_read_only {
             &self.replica
         } else {

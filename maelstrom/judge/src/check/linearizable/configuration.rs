@@ -96,7 +96,7 @@ struct UnansweredPath {
 impl Problem {
     /// Returns the first move of the search. The register starts in `state`, and the move places
     /// only the reads that match this state.
-    pub fn root(&self, state: Symbol) -> Move {
+    pub fn initial_move(&self, state: Symbol) -> Move {
         let (writes, reads, spent) = Default::default();
         let root = Configuration {
             layer: 0,
@@ -126,7 +126,7 @@ impl Problem {
                 // the class writes.
                 config
                     .spent
-                    .retain(|class| self.available(class, config.layer) > 0);
+                    .retain(|class| self.available_count(class, config.layer) > 0);
                 break;
             }
             config.layer += 1;
@@ -178,7 +178,7 @@ impl Problem {
 
     /// Returns the moves that start with unanswered calls, or `None` if finding them costs more
     /// than `max_effort`. The number of paths can be exponential in the number of unanswered calls.
-    pub fn unanswered_paths(
+    pub fn moves_via_unanswered_calls(
         &self,
         config: &Configuration,
         reuse_limit: ReuseLimit,
@@ -318,7 +318,9 @@ impl Problem {
                 // All classes that write the state share one counter. Use the counter of the class
                 // with the earliest invocation, because that class becomes available first.
                 let first_invocation = |class: &u32| self.optional[*class as usize].members[0];
-                let counts = classes.iter().map(|&class| self.available(class, layer));
+                let counts = classes
+                    .iter()
+                    .map(|&class| self.available_count(class, layer));
                 Some((
                     classes.iter().copied().min_by_key(first_invocation)?,
                     counts.sum(),
@@ -339,7 +341,7 @@ impl Problem {
     ) -> Vec<(u32, u32)> {
         let op = |class: u32| self.optional[class as usize].op;
         let is_useful = |class: &u32| {
-            self.available(*class, config.layer) > 0
+            self.available_count(*class, config.layer) > 0
                 && candidates.iter().all(|&call| self.op(call) != op(*class))
         };
         let mut useful_classes = Vec::new();
@@ -351,7 +353,7 @@ impl Problem {
             let mut classes: Vec<u32> = setters.copied().filter(is_useful).collect();
             classes.sort_unstable();
             for class in classes {
-                useful_classes.push((class, self.available(class, config.layer)));
+                useful_classes.push((class, self.available_count(class, config.layer)));
                 unvisited.extend(
                     op(class)
                         .required_value()

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::drawing::{draw_timeline, format_millis};
 use super::model::{RegisterOp, Symbol};
-use super::overwritten::Overwritten;
+use super::overwritten::StaleReadProof;
 use super::register::KeyHistory;
 use super::unique_writes::{Precedes, Reason, Violation};
 use super::window::{self, Window};
@@ -74,8 +74,11 @@ pub(super) fn explain_unique_writes_violation(
 
 /// Explains a stale read: the call observed a value that had been overwritten before the call
 /// began.
-pub(super) fn explain_overwritten(key: &KeyHistory<'_>, overwritten: Overwritten) -> Explanation {
-    let Overwritten {
+pub(super) fn explain_overwritten(
+    key: &KeyHistory<'_>,
+    overwritten: StaleReadProof,
+) -> Explanation {
+    let StaleReadProof {
         call: stuck,
         setter,
         overwriter,

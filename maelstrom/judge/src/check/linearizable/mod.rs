@@ -44,7 +44,7 @@ use crate::history::{History, Operation};
 
 pub(crate) use self::model::{RegisterOp, Symbol};
 pub(crate) use self::problem::Call;
-pub(crate) use self::register::NIL;
+pub(crate) use self::register::INITIAL_SYMBOL;
 
 /// The search budget for one key, which is the maximum number of configurations (search states) to
 /// examine or compare. The checker first tries several cheap searches, which together stay within
@@ -144,7 +144,7 @@ pub(crate) fn is_provably_linearizable(calls: &[Call], value_count: usize) -> bo
         None => {
             let problem = Problem::new(calls);
             matches!(
-                search(&problem, [NIL], BUDGET / 50),
+                search(&problem, [INITIAL_SYMBOL], BUDGET / 50),
                 Outcome::Linearizable(_)
             )
         }
@@ -171,7 +171,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
         None => budget / 50,
     };
     let problem = Problem::new(&key.calls);
-    let mut outcome = search(&problem, [NIL], initial_budget);
+    let mut outcome = search(&problem, [INITIAL_SYMBOL], initial_budget);
     if outcome == Outcome::Undecided {
         if let Some(unique_writes) = &unique_writes {
             return decide_without_search(unique_writes);
@@ -189,7 +189,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
         Outcome::NotLinearizable(Frontier { layer, states }) => {
             // Of the calls that returned, the first `layer` can be linearized, but the next one
             // cannot.
-            let stuck_call = problem.required[layer as usize].call;
+            let stuck_call = problem.required[layer as usize].input_index;
             report::not_linearizable(
                 key,
                 explain::explain_stuck(key, stuck_call, states, layer as usize),
@@ -212,7 +212,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 ///    more writes of that value than the clients invoked.
 /// 4. A depth-first search that memoizes its dead ends. This search gets the whole budget.
 fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
-    let written_values = problem.optional_states();
+    let written_values = problem.states_of_optional_calls();
     let per_value_budget = budget / 4 / written_values.len().max(1);
     let reuse_limits = [
         (ReuseLimit::Unlimited, budget / 2),
@@ -230,7 +230,7 @@ fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
             outcome => return outcome,
         }
     }
-    search(problem, [NIL], budget)
+    search(problem, [INITIAL_SYMBOL], budget)
 }
 
 fn describe_missing_key(operation: &Operation) -> String {

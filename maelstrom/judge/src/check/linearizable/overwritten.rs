@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 
 use super::model::Symbol;
 use super::problem::Call;
-use super::register::NIL;
+use super::register::INITIAL_SYMBOL;
 
 /// The calls that prove a stale read. Each number is an index into the list of calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Overwritten {
+pub(super) struct StaleReadProof {
     /// The call that observed the overwritten value.
     pub call: usize,
     /// The last setter of the observed value, by return time. This is `None` if the observed value is the register's
@@ -27,7 +27,7 @@ pub(super) struct Overwritten {
 }
 
 /// Returns the first call, in invocation order, that observed an overwritten value.
-pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
+pub(super) fn find(calls: &[Call]) -> Option<StaleReadProof> {
     let setters = Setters::new(calls);
     let mut readers: Vec<(usize, Symbol)> = Vec::new();
     // Each entry holds a setter's return time, its call index and the value that it stored.
@@ -58,7 +58,7 @@ pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
         if Some(overwrite_invoked) > last_setter.returned {
             let setter = last_setter.call;
             let call = index;
-            return Some(Overwritten {
+            return Some(StaleReadProof {
                 call,
                 setter,
                 overwriter,
@@ -91,7 +91,7 @@ impl Setters {
             returned: None,
             call: None,
         };
-        let mut setters = BTreeMap::from([(NIL, vec![(0, initial)])]);
+        let mut setters = BTreeMap::from([(INITIAL_SYMBOL, vec![(0, initial)])]);
         for index in invocation_order {
             let call = &calls[index];
             let Some(value) = call.op.written_value() else {
@@ -169,7 +169,7 @@ mod tests {
             call(RegisterOp::Write(2), 2, 3),
             call(RegisterOp::Read(1), 4, 5),
         ];
-        let expected = Overwritten {
+        let expected = StaleReadProof {
             call: 2,
             setter: Some(0),
             overwriter: 1,
@@ -181,7 +181,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { cases: 200, ..crate::check::tests::deterministic() })]
+        #![proptest_config(ProptestConfig { cases: 200, ..crate::check::tests::deterministic_config() })]
 
         /// Compares `find` with a brute-force search for stale reads.
         #[test]

@@ -33,7 +33,7 @@ pub(super) struct RequiredCall {
     pub invoked: usize,
     pub returned: usize,
     /// The call's index in the slice that was passed to `Problem::new`.
-    pub call: usize,
+    pub input_index: usize,
 }
 
 /// A class of equal unanswered calls.
@@ -88,7 +88,7 @@ impl Problem {
                     op: call.op,
                     invoked: call.invoked,
                     returned,
-                    call: index,
+                    input_index: index,
                 }),
                 None => unanswered.push((call.op, call.invoked, index)),
             }
@@ -154,7 +154,7 @@ impl Problem {
     }
 
     /// Returns every state that some unanswered call writes.
-    pub fn optional_states(&self) -> impl ExactSizeIterator<Item = Symbol> {
+    pub fn states_of_optional_calls(&self) -> impl ExactSizeIterator<Item = Symbol> {
         self.classes_by_state.keys().copied()
     }
 
@@ -166,7 +166,7 @@ impl Problem {
     /// Returns how many calls of `class` are available in `layer`. A call is available if it was
     /// invoked before required call number `layer` returned. Returns zero if it is too late for any
     /// call to observe the effect of the class.
-    pub fn available(&self, class: u32, layer: u32) -> u32 {
+    pub fn available_count(&self, class: u32, layer: u32) -> u32 {
         let OptionalClass {
             members,
             observable_until,
@@ -183,7 +183,7 @@ impl Problem {
     pub fn call_indices(&self, steps: &[Step]) -> Vec<usize> {
         let mut used = vec![0; self.optional.len()];
         let call = |step: &Step| match *step {
-            Step::Required(call) => self.required[call as usize].call,
+            Step::Required(call) => self.required[call as usize].input_index,
             Step::Optional(class) => {
                 // Equal calls are used in invocation order.
                 let used_count = &mut used[class as usize];

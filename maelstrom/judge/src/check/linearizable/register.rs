@@ -11,7 +11,7 @@ use crate::history::{History, Kind, Operation};
 
 /// The search represents each value by a small integer, its *symbol*. This is the symbol of the
 /// register's initial value, which is `nil` by default but can be set in `Options::initial`.
-pub(crate) const NIL: Symbol = 0;
+pub(crate) const INITIAL_SYMBOL: Symbol = 0;
 
 /// The history of one key.
 #[derive(Debug)]

@@ -7,7 +7,7 @@
 use super::KeyAnalysis;
 use super::explain::Explanation;
 use super::model::Symbol;
-use super::register::{KeyHistory, NIL, key_and_argument};
+use super::register::{INITIAL_SYMBOL, KeyHistory, key_and_argument};
 use crate::check::{Analysis, CheckerError, Contradiction, Flaw, Verdict};
 use crate::edn::Value;
 use crate::history::Operation;
@@ -35,7 +35,7 @@ pub(super) fn linearizable(key: &KeyHistory<'_>, order: Option<&[usize]>) -> Key
 /// last operation that returned. Its pending operations are those that never returned and are not
 /// in the linearization.
 fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
-    let state = order.iter().fold(NIL, |state, &call| {
+    let state = order.iter().fold(INITIAL_SYMBOL, |state, &call| {
         let next = key.calls[call].op.step(state);
         next.expect("the search found a legal order")
     });

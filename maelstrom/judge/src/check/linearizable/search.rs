@@ -75,7 +75,7 @@ pub(super) fn search(
         path: Vec::new(),
         roots: initial_states
             .into_iter()
-            .map(|state| problem.root(state))
+            .map(|state| problem.initial_move(state))
             .collect(),
         dead_ends: DominanceCache::default(),
         frontier: Frontier::default(),
@@ -153,7 +153,7 @@ impl Search<'_> {
             let config = &frame.last_move.to;
             let Some(paths) =
                 self.problem
-                    .unanswered_paths(config, ReuseLimit::Once, remaining_budget)
+                    .moves_via_unanswered_calls(config, ReuseLimit::Once, remaining_budget)
             else {
                 self.effort = self.budget;
                 return None;

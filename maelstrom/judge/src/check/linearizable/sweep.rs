@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use super::configuration::{Configuration, Move, ReuseLimit};
 use super::dominance::DominanceCache;
 use super::problem::Problem;
-use super::register::NIL;
+use super::register::INITIAL_SYMBOL;
 use super::search::{Frontier, Outcome};
 
 /// Decides linearizability like [`search`](super::search::search()), but does not return a
@@ -27,7 +27,7 @@ use super::search::{Frontier, Outcome};
 pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -> Outcome {
     let mut layers: BTreeMap<u32, Layer> = BTreeMap::new();
     let mut frontier = Frontier::default();
-    let mut moves = vec![problem.root(NIL)];
+    let mut moves = vec![problem.initial_move(INITIAL_SYMBOL)];
     let mut effort = 0;
     while effort < budget {
         effort += moves.len();
@@ -49,9 +49,11 @@ pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -
         if layer.get().seen.contains_exactly(&config) {
             frontier.record_visit(&config);
             moves = problem.moves(&config);
-            let Some(paths) =
-                problem.unanswered_paths(&config, reuse_limit, budget.saturating_sub(effort))
-            else {
+            let Some(paths) = problem.moves_via_unanswered_calls(
+                &config,
+                reuse_limit,
+                budget.saturating_sub(effort),
+            ) else {
                 return Outcome::Undecided;
             };
             effort += paths.effort;

@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 
 use super::model::Symbol;
 use super::problem::Call;
-use super::register::NIL;
+use super::register::INITIAL_SYMBOL;
 use prefix::Prefix;
 
 /// The calls on a register to which no value is written twice. Each call is identified by its index in `calls`.
@@ -76,14 +76,14 @@ pub(super) struct Violation {
 struct Block {
     /// The first value in the block's chain of values. It is either the register's initial value or the value of a
     /// plain write.
-    first: Symbol,
+    first_value: Symbol,
     /// The last value in the chain.
-    last: Symbol,
+    last_value: Symbol,
     /// The earliest return in the block, as a time and a call. For the block that starts with the initial value, this
     /// is `(0, None)`.
-    returned: (usize, Option<usize>),
+    earliest_return: (usize, Option<usize>),
     /// The latest invocation in the block, as a time and a call.
-    invoked: (usize, Option<usize>),
+    latest_invocation: (usize, Option<usize>),
 }
 
 impl<'a> UniqueWrites<'a> {
@@ -93,7 +93,7 @@ impl<'a> UniqueWrites<'a> {
         let mut setters = vec![None; value_count];
         for (index, call) in calls.iter().enumerate() {
             if let Some(value) = call.op.written_value()
-                && (value == NIL || setters[value as usize].replace(index).is_some())
+                && (value == INITIAL_SYMBOL || setters[value as usize].replace(index).is_some())
             {
                 return None;
             }
@@ -138,7 +138,7 @@ impl<'a> UniqueWrites<'a> {
     fn blocks_until(&self, end: usize) -> Result<(Prefix<'_>, Vec<Block>), Conflict> {
         let prefix = Prefix::new(self, end)?;
         let mut blocks = prefix.blocks()?;
-        blocks.sort_unstable_by_key(|block| block.returned.0);
+        blocks.sort_unstable_by_key(|block| block.earliest_return.0);
         match find_interleaved(&blocks) {
             Some([first, second]) => Err(prefix.interleaving_conflict(first, second)),
             None => Ok((prefix, blocks)),
@@ -149,7 +149,7 @@ impl<'a> UniqueWrites<'a> {
 /// Finds the two most recently invoked blocks in every prefix of `blocks`. Entry `n` of the result covers
 /// `blocks[..n]`. It holds the index of the block with the latest invocation, followed by the index of the runner-up.
 fn latest_invoked_by_prefix(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
-    let invoked = |block: Option<usize>| block.map(|block| blocks[block].invoked.0);
+    let invoked = |block: Option<usize>| block.map(|block| blocks[block].latest_invocation.0);
     let mut latest = vec![[None; 2]];
     for block in (0..blocks.len()).map(Some) {
         let [first, second] = latest[latest.len() - 1];
@@ -167,10 +167,11 @@ fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
     let latest = latest_invoked_by_prefix(blocks);
     (0..blocks.len()).find_map(|index| {
         let block = blocks[index];
-        let predecessor_count = blocks.partition_point(|other| other.returned.0 < block.invoked.0);
+        let predecessor_count =
+            blocks.partition_point(|other| other.earliest_return.0 < block.latest_invocation.0);
         let mut others = latest[predecessor_count].into_iter().flatten();
         let other = blocks[others.find(|&other| other != index)?];
-        (block.returned.0 < other.invoked.0).then_some([other, block])
+        (block.earliest_return.0 < other.latest_invocation.0).then_some([other, block])
     })
 }
 
@@ -180,12 +181,13 @@ fn last_values(blocks: &[Block]) -> BTreeSet<Symbol> {
     let may_be_last = |&index: &usize| {
         let mut others = latest.into_iter().flatten();
         let other = others.find(|&other| other != index);
-        other.is_none_or(|other| blocks[index].returned.0 > blocks[other].invoked.0)
+        other
+            .is_none_or(|other| blocks[index].earliest_return.0 > blocks[other].latest_invocation.0)
     };
     let last = (0..blocks.len()).filter(may_be_last);
-    let values: BTreeSet<Symbol> = last.map(|index| blocks[index].last).collect();
+    let values: BTreeSet<Symbol> = last.map(|index| blocks[index].last_value).collect();
     if values.is_empty() {
-        BTreeSet::from([NIL])
+        BTreeSet::from([INITIAL_SYMBOL])
     } else {
         values
     }

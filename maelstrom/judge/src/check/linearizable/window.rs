@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 use super::model::Symbol;
 use super::problem::{Call, Problem};
-use super::register::NIL;
+use super::register::INITIAL_SYMBOL;
 use super::search::{Outcome, search};
 
 /// A value that appears in no operation. All initial values that no call in the window expects are
@@ -145,7 +145,7 @@ impl Window {
     /// let `extra_call` take effect.
     fn is_violation(&self, calls: &[Call], extra_call: Option<Call>) -> bool {
         let problem = self.to_problem(calls, extra_call);
-        let mut initial_states = BTreeSet::from([NIL]);
+        let mut initial_states = BTreeSet::from([INITIAL_SYMBOL]);
         if !self.from_start {
             let required = problem.required.iter().map(|call| call.op);
             let optional = problem.optional.iter().map(|class| class.op);

@@ -87,7 +87,7 @@ impl ErrorType {
     }
 
     /// Returns the general category of this error type, such as lost or duplicated data.
-    pub(super) fn flaw(self) -> Flaw {
+    pub(super) fn category(self) -> Flaw {
         match self {
             ErrorType::LostWrite | ErrorType::Unreached | ErrorType::Unseen => Flaw::Lost,
             ErrorType::Duplicate | ErrorType::InconsistentOffsets => Flaw::Duplicated,
@@ -110,9 +110,15 @@ impl ErrorType {
     /// Returns whether the anomaly may be transient, which means that later operations could
     /// resolve it. For example, a message that is unseen so far may still be returned by a later
     /// poll.
-    pub fn may_pass(self) -> bool {
+    pub fn may_be_transient(self) -> bool {
         use ErrorType::{EmptyTransactionGraph, LostWrite, Unreached, Unseen};
         matches!(self, EmptyTransactionGraph | LostWrite | Unreached | Unseen)
+    }
+
+    /// Deprecated name of [`Self::may_be_transient`].
+    #[deprecated(since = "0.2.0", note = "renamed to `may_be_transient`")]
+    pub fn may_pass(self) -> bool {
+        self.may_be_transient()
     }
 
     /// Returns whether this error type makes a run invalid. The only harmless type is

@@ -113,7 +113,7 @@ impl Analysis for LogAnalysis {
         // an `ErrorType`, so an invalid verdict without errors implies a phantom.
         let has_phantom = self.verdict == Verdict::Invalid && self.errors.is_empty();
         // A transient error proves nothing, because later operations could have resolved it.
-        has_phantom || errors.any(|error| error.invalidates() && !error.may_pass())
+        has_phantom || errors.any(|error| error.invalidates() && !error.may_be_transient())
     }
 
     fn to_edn(&self) -> Value {

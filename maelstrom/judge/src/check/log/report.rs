@@ -54,7 +54,7 @@ impl ErrorSummary {
         let (key, messages) = counterexample
             .map(|counterexample| (counterexample.key, counterexample.messages))
             .unzip();
-        contradiction.about(self.error.flaw(), key, messages.unwrap_or_default())
+        contradiction.about(self.error.category(), key, messages.unwrap_or_default())
     }
 
     pub(super) fn into_finding(self) -> Finding {

@@ -4,7 +4,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::check::tests::{deterministic, history};
+use crate::check::tests::{deterministic_config, history};
 
 /// Returns the expected outcome and latency of `element`, or `None` if no client tried to add it.
 ///
@@ -119,7 +119,7 @@ fn histories() -> impl Strategy<Value = History> {
 }
 
 proptest! {
-    #![proptest_config(deterministic())]
+    #![proptest_config(deterministic_config())]
     #[test]
     fn outcomes_match_the_definition(history in histories()) {
         let analysis = check(&history, "add");

@@ -20,7 +20,7 @@ pub(super) struct Element<'h> {
     pub last_absent: Option<usize>,
     /// Whether a read in the *final phase* missed the element, although the element was known
     /// before that phase began. The final phase consists of the reads at the end of the run.
-    pub is_missed_at_end: bool,
+    pub is_missed_in_final_phase: bool,
     /// The highest number of times that the element occurred in a single read.
     pub copies_max: usize,
     /// The completion index of the most recently processed read that contained the element.
@@ -64,7 +64,7 @@ impl<'h> Elements<'h> {
                 known: None,
                 last_present: None,
                 last_absent: None,
-                is_missed_at_end: false,
+                is_missed_in_final_phase: false,
                 copies_max: 0,
                 counted_read: None,
                 copies_in_counted_read: 0,
@@ -139,7 +139,7 @@ impl<'h> Elements<'h> {
                 let was_known = element.known.is_some_and(|known| known < start);
                 // If any read in the final phase missed the element, then the last miss is in that
                 // phase too.
-                element.is_missed_at_end = was_known && element.last_absent >= Some(start);
+                element.is_missed_in_final_phase = was_known && element.last_absent >= Some(start);
             }
         }
         elements.sort_by_key(|element| element.value);

@@ -20,7 +20,7 @@ pub fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> 
     // edge, which comes from the last moment before the transaction's start.
     let predecessor = |vertex: usize, edge_index: usize| match vertex.checked_sub(node_count) {
         Some(moment) => match edge_index {
-            0 => Some(real_time.ended_at(moment)),
+            0 => Some(real_time.transaction_ending_at(moment)),
             1 if moment > 0 => Some(vertex - 1),
             _ => None,
         },

@@ -83,7 +83,7 @@ impl Example {
         );
         let summary = format!(
             "a transaction read {value} from key {}, but {contradicted_fact}",
-            key.words()
+            key.to_prose()
         );
         let micro_op = Value::vector([Value::keyword("r"), key.clone(), read.value.clone()]);
         let entries = [("op", operation.to_edn()), ("mop", micro_op)];

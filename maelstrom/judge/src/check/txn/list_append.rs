@@ -102,7 +102,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
                     next: Some(append.value),
                 });
             };
-            if let Some(writer) = self.unless_failed(list.last_writer(length_before)) {
+            if let Some(writer) = self.unless_failed(list.writer_of_version(length_before)) {
                 add_link(Relation::Ww, writer);
             }
             list.readers_at(length_before)
@@ -112,7 +112,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
         for (micro_op_index, read) in txn.reads().filter(|_| txn.is_ok()) {
             let second = Access::new(node, micro_op_index);
             if let Some(last) = as_list(read.value).and_then(<[_]>::last)
-                && let writer = self.versions.writer_of_last(second, read.key, last)
+                && let writer = self.versions.writer_of_last_element(second, read.key, last)
                 && let Some(first) = self.unless_failed(writer)
             {
                 yield_link(Link {

@@ -55,7 +55,7 @@ impl RealTime {
     }
 
     /// Returns the transaction whose end is represented by `moment`.
-    pub fn ended_at(&self, moment: usize) -> Node {
+    pub fn transaction_ending_at(&self, moment: usize) -> Node {
         self.completed[moment] as Node
     }
 
@@ -71,7 +71,7 @@ impl RealTime {
                 )
             };
             let spans: Vec<_> = nodes.iter().map(span).collect();
-            for_each_successor(&spans, yield_pair);
+            for_each_direct_pair(&spans, yield_pair);
         }
     }
 }
@@ -86,7 +86,7 @@ impl RealTime {
 ///
 /// The spans in the frontier all overlap in time. The number of direct predecessors is therefore at
 /// most the number of concurrent clients.
-pub fn for_each_successor(
+pub fn for_each_direct_pair(
     spans: &[(usize, Option<usize>)],
     mut yield_pair: impl FnMut(usize, usize),
 ) {

@@ -8,31 +8,31 @@ use crate::edn::Value;
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     let Some([name, key, value]) = step.as_seq() else {
         return match step.as_seq() {
-            Some([name]) => name.words(),
-            Some([name, argument]) => format!("{} {}", name.words(), argument.words()),
-            _ => step.words(),
+            Some([name]) => name.to_prose(),
+            Some([name, argument]) => format!("{} {}", name.to_prose(), argument.to_prose()),
+            _ => step.to_prose(),
         };
     };
-    let key = key.words();
+    let key = key.to_prose();
     match (name.as_keyword(), value.as_seq()) {
         (Some("r"), Some([])) => format!("read key {key}: empty"),
         (Some("r"), Some(list)) => {
             let omitted = list.len().saturating_sub(elements_max);
-            let elements: Vec<String> = list[omitted..].iter().map(Value::words).collect();
+            let elements: Vec<String> = list[omitted..].iter().map(Value::to_prose).collect();
             let ellipsis = if omitted > 0 { "… " } else { "" };
             format!("read key {key}: {ellipsis}{}", elements.join(" "))
         }
-        (Some("r"), None) => format!("read key {key}: {}", value.words()),
-        (Some("append"), _) => format!("append {} to key {key}", value.words()),
+        (Some("r"), None) => format!("read key {key}: {}", value.to_prose()),
+        (Some("append"), _) => format!("append {} to key {key}", value.to_prose()),
         (Some("send"), Some([offset, message])) => {
             format!(
                 "send {} to key {key}, offset {}",
-                message.words(),
-                offset.words()
+                message.to_prose(),
+                offset.to_prose()
             )
         }
-        (Some("send"), _) => format!("send {} to key {key}", value.words()),
-        _ => format!("write {} to key {key}", value.words()),
+        (Some("send"), _) => format!("send {} to key {key}", value.to_prose()),
+        _ => format!("write {} to key {key}", value.to_prose()),
     }
 }
 
@@ -47,7 +47,11 @@ pub(crate) fn format_transaction(transaction: &Value) -> String {
 pub(crate) fn format_list(list: &Value) -> String {
     match list.as_seq() {
         Some([]) => "empty".to_owned(),
-        Some(list) => list.iter().map(Value::words).collect::<Vec<_>>().join(" "),
-        None => list.words(),
+        Some(list) => list
+            .iter()
+            .map(Value::to_prose)
+            .collect::<Vec<_>>()
+            .join(" "),
+        None => list.to_prose(),
     }
 }

@@ -64,7 +64,7 @@ pub(super) enum Rule {
 
 impl Rule {
     /// Returns whether all reads of a transaction come from one snapshot, so that they are repeatable.
-    pub(super) fn has_snapshots(self) -> bool {
+    pub(super) fn reads_from_one_snapshot(self) -> bool {
         use Rule::*;
         matches!(
             self,
@@ -171,7 +171,7 @@ impl Level {
 
     /// Returns whether session order is the strongest order that the commit order must respect. The result is `false`
     /// for a model that respects real time.
-    pub fn respects_session_order(self) -> bool {
+    pub fn respects_only_session_order(self) -> bool {
         self.order == Process
     }
 

@@ -175,7 +175,7 @@ impl<'h> Search<'h> {
             let text = format!(
                 "operation {} read key {} {source}, and did not see operation {} write it",
                 history_index(reader),
-                self.txns.keys[read.key as usize].words(),
+                self.txns.keys[read.key as usize].to_prose(),
                 history_index(missed),
             );
             if reads.len() < MAX_LISTED_ITEMS && !reads.contains(&text) {

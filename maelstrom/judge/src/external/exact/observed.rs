@@ -156,7 +156,7 @@ impl Observations {
             }
         }
         observations.has_unique_writes &= observations.ambiguity.is_none();
-        if level.rule.has_snapshots() {
+        if level.rule.reads_from_one_snapshot() {
             observations.require_repeatable_reads(txns)?;
         }
         Ok(observations)
@@ -228,7 +228,10 @@ impl Observations {
         for moment in 0..self.real_time.moment_count() {
             // A moment follows the transaction that completed at that moment. It also follows the
             // previous moment.
-            edges.push((self.real_time.ended_at(moment), txn_count + moment));
+            edges.push((
+                self.real_time.transaction_ending_at(moment),
+                txn_count + moment,
+            ));
             edges.extend((moment > 0).then(|| (txn_count + moment - 1, txn_count + moment)));
         }
         edges
@@ -440,7 +443,7 @@ impl<'h> Writes<'_, 'h> {
         format!(
             "key {} was given the value {value} more than once, so a read does not show which write it saw; write each \
              value to a key only once",
-            self.txns.keys[key as usize].words()
+            self.txns.keys[key as usize].to_prose()
         )
     }
 }
@@ -458,7 +461,7 @@ fn read_anomaly(
     let text = format!(
         "{name}: operation {} read key {} {detail}\n  {}",
         operation.index,
-        txns.keys[key as usize].words(),
+        txns.keys[key as usize].to_prose(),
         format_transaction(&operation.value)
     );
     PrecheckError::Anomaly(Finding::new(name, text, [operation.index]))

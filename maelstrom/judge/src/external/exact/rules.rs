@@ -147,7 +147,7 @@ impl Prefix {
             let earlier = moment
                 .checked_sub(1)
                 .map(|moment| self.last_txn_at_moment[moment]);
-            let ended_txn = observations.real_time.ended_at(moment);
+            let ended_txn = observations.real_time.transaction_ending_at(moment);
             self.last_txn_at_moment[moment] = self
                 .last_in_order(earlier.into_iter().chain([ended_txn]))
                 .unwrap_or(ended_txn);

@@ -11,7 +11,7 @@ use super::check_result::{CheckResult, WithRemarks};
 use super::questions::{Impact, Question};
 use super::{NamedModel, Options};
 use crate::check::{Analysis, Verdict};
-use crate::external::reader::{Transcript, option};
+use crate::external::reader::{Transcript, format_option};
 
 /// Returns `analysis` if its verdict does not depend on the answers to `questions`. Otherwise
 /// returns an unknown verdict, with a message that lists the open questions.
@@ -41,7 +41,7 @@ pub(super) fn withhold_if_ambiguous(
         )
     };
     let option_to_ignore_field =
-        |question: &Question| option("field", "ignore", field_name(question));
+        |question: &Question| format_option("field", "ignore", field_name(question));
     let ambiguity_message = match open_questions[..] {
         [] => None,
         [only_question] => Some(alternative_verdict_for(

@@ -92,7 +92,7 @@ impl OperationSplitter<'_> {
     }
 
     /// Returns the response without the key. Many clients repeat the key in the response.
-    pub fn answer(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
+    pub fn response(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
         let (cells, response) = (&self.transcript.cells, pair.completion.value);
         match cells.as_seq(response) {
             _ if pair.completion.found_nothing && pair.role == Role::Query => Cell::NIL,
@@ -116,13 +116,18 @@ impl OperationSplitter<'_> {
     }
 
     /// Converts an operation to a `Call`. `key` identifies the object on which the operation acts.
-    pub fn call(&self, pair: &OperationPair<'_>, key: Cell, meanings: &ResponseMeanings) -> Call {
-        let (argument, response) = (self.argument(pair), self.answer(pair, key));
+    pub fn build_call(
+        &self,
+        pair: &OperationPair<'_>,
+        key: Cell,
+        meanings: &ResponseMeanings,
+    ) -> Call {
+        let (argument, response) = (self.argument(pair), self.response(pair, key));
         let response_outcome = || {
             if self.is_echo(pair, response) {
                 Some(Kind::Ok)
             } else {
-                meanings.answers[pair.function].outcome(response)
+                meanings.classifiers[pair.function].outcome(response)
             }
         };
         let (outcome, result) = match (pair.completion.kind, pair.role) {
@@ -190,7 +195,7 @@ impl OperationSplitter<'_> {
     /// Returns the counter's total after an increment, or `None` if the history's increments do not
     /// return a total.
     fn total_after_increment(&self, response: Cell, argument: Cell) -> Option<Cell> {
-        let total = self.transcript.cells.as_integer(response)?;
+        let total = self.transcript.cells.coerce_to_int(response)?;
         Cell::int(match self.conventions.returned_total? {
             ReturnedTotal::After => total,
             ReturnedTotal::Before => total.saturating_add(argument.as_int().unwrap_or(1)),

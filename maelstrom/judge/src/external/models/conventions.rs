@@ -18,7 +18,7 @@ use super::objects::{OperationPair, PairedOperations};
 use super::operations::{Function, Role};
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells};
-use crate::external::reader::{CliOption, Field, Transcript, option};
+use crate::external::reader::{CliOption, Field, Transcript, format_option};
 use crate::history::Kind;
 
 /// The conventions that all operations of a file follow.
@@ -195,7 +195,7 @@ impl Conventions {
         if let Some(label) =
             label.filter(|_| (self.keys, self.key_field) == (Keys::Field, Field::Label))
         {
-            cli_options.push(CliOption::inferred(option("field", "key", label)));
+            cli_options.push(CliOption::inferred(format_option("field", "key", label)));
         }
         if paired_operations
             .functions
@@ -249,7 +249,7 @@ fn should_use_labels_as_keys(
     else {
         return false;
     };
-    let ignore = option("field", "ignore", name);
+    let ignore = format_option("field", "ignore", name);
     notes.push(format!(
         "the field {name:?} was read as the key; if there is one object, use {ignore}"
     ));
@@ -364,8 +364,8 @@ fn infer_returned_total(
         return None;
     }
     let as_number = |value: Cell| match transcript.cells.as_seq(value) {
-        Some([_, last]) => transcript.cells.as_integer(*last),
-        _ => transcript.cells.as_integer(value),
+        Some([_, last]) => transcript.cells.coerce_to_int(*last),
+        _ => transcript.cells.coerce_to_int(value),
     };
     // The number of increments with a numeric response.
     let mut answer_count = 0;

@@ -5,7 +5,7 @@ use super::check_result::CheckResult;
 use super::object::{self, Sequential};
 use super::objects::{Object, Objects};
 use super::operations::Attempt;
-use super::reorder::{self, Order};
+use super::reorder::{self, OrderRequirement};
 use crate::check::object::Model;
 use crate::check::{Analysis, counter};
 use crate::edn::Value;
@@ -50,7 +50,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 pub(super) fn check_without_real_time(
     objects: &Objects<'_>,
     settings: &Settings,
-    order: Order,
+    order: OrderRequirement,
 ) -> CheckResult {
     match Counter::new(&settings.initial) {
         Ok(model) => reorder::check(&model, objects, order),

@@ -57,11 +57,11 @@ use self::keyed::check_each_object;
 use self::objects::{Object, Objects};
 use self::operations::Function;
 use self::questions::Impact;
-use self::reorder::Order;
+use self::reorder::OrderRequirement;
 use self::weaker::WeakerModelCheck;
 use crate::check::{Analysis, OnKey, Verdict};
 use crate::edn::Value;
-use crate::external::reader::{CliOption, Transcript, option};
+use crate::external::reader::{CliOption, Transcript, format_option};
 use crate::history::{History, Kind};
 
 pub use self::catalog::{MODELS, find};
@@ -84,7 +84,7 @@ pub struct NamedModel {
 
 type ObjectChecker = fn(&Object<'_>, &Settings) -> Box<dyn Analysis + Send>;
 
-type MultiObjectChecker = fn(&Objects<'_>, &Settings, Order) -> CheckResult;
+type MultiObjectChecker = fn(&Objects<'_>, &Settings, OrderRequirement) -> CheckResult;
 
 type HistoryChecker = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 
@@ -436,7 +436,7 @@ fn unknown_operation_result(
         "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, map it \
          with an option such as {}",
         known_names.join(", "),
-        option("operation", known_names[0], name)
+        format_option("operation", known_names[0], name)
     ))
 }
 

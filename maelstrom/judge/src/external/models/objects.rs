@@ -19,7 +19,7 @@ use super::responses::ResponseMeanings;
 use super::{Keys, NamedModel, Options, unknown_operation_result, wrapping};
 use crate::check::Analysis;
 use crate::edn::{Cell, Value};
-use crate::external::reader::{CliOption, Entry, Field, Transcript, option};
+use crate::external::reader::{CliOption, Entry, Field, Transcript, format_option};
 use crate::history::{History, Kind, Operation, Process};
 
 /// All objects in a history file, with the calls on each object.
@@ -135,7 +135,8 @@ impl PairedOperations {
                 transcript.cells.interned_text(name),
                 model.functions[usize::from(function?)].name,
             );
-            (**name != *meaning).then(|| CliOption::inferred(option("operation", meaning, name)))
+            (**name != *meaning)
+                .then(|| CliOption::inferred(format_option("operation", meaning, name)))
         });
         Ok(PairedOperations {
             cli_options: cli_options.collect(),
@@ -236,7 +237,9 @@ impl<'t> Objects<'t> {
                     calls.push((key, Vec::new()));
                     objects_with_composite_keys.push((index, composite_key));
                 }
-                calls[index].1.push(splitter.call(&pair, key, &responses));
+                calls[index]
+                    .1
+                    .push(splitter.build_call(&pair, key, &responses));
                 continue;
             }
             let index = match transcript.cells.as_seq(key) {
@@ -250,7 +253,9 @@ impl<'t> Objects<'t> {
             if *index == next_index {
                 calls.push((key, Vec::new()));
             }
-            calls[*index].1.push(splitter.call(&pair, key, &responses));
+            calls[*index]
+                .1
+                .push(splitter.build_call(&pair, key, &responses));
         }
         for (index, key) in objects_with_composite_keys {
             calls[index].0 = transcript.to_mut().cells.store_value(&key);

@@ -17,7 +17,7 @@ use super::objects::Objects;
 use super::operations::{Role, find};
 use super::{Checker, Keys, NamedModel, Options, key_evidence};
 use crate::edn::Cell;
-use crate::external::reader::{AnswerKind, Entry, Field, Transcript, option};
+use crate::external::reader::{AnswerKind, Entry, Field, Transcript, format_option};
 use crate::history::Kind;
 
 /// A *status* field gives each operation's outcome as a word, such as `ok` or `timeout`. A field
@@ -206,7 +206,7 @@ impl<'t> UnknownField<'t> {
             name: self.name,
             meaning,
             impact,
-            suggested_options: option("field", meaning.name, name),
+            suggested_options: format_option("field", meaning.name, name),
             keys: options.keys,
             implies_invalid: false,
         };
@@ -231,7 +231,7 @@ impl<'t> UnknownField<'t> {
         match (objects.keys, self.key_field()) {
             (Keys::Field, Some(key)) if key == &**name => return None,
             (Keys::Field, Some(key)) if !self.transcript.dialect.is_declared_key(key) => {
-                question.suggested_options += &format!(" {}", option("field", "key", key));
+                question.suggested_options += &format!(" {}", format_option("field", "key", key));
             }
             (Keys::Value, _) if options.keys.is_none() => {
                 question.suggested_options += " --keys value"

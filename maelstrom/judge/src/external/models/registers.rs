@@ -8,9 +8,9 @@ use super::canonical::cas_arguments;
 use super::check_result::{CheckResult, WithRemarks};
 use super::objects::{Object, Objects};
 use super::operations::{Attempt, Role};
-use super::reorder::{self, Order};
+use super::reorder::{self, OrderRequirement};
 use super::sequential::Register;
-use crate::check::linearizable::{self, Call, LinKvAnalysis, NIL, RegisterOp, Symbol};
+use crate::check::linearizable::{self, Call, INITIAL_SYMBOL, LinKvAnalysis, RegisterOp, Symbol};
 use crate::check::{Analysis, Verdict};
 use crate::edn::{Cell, Value};
 use crate::history::{History, Kind};
@@ -70,7 +70,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 pub(super) fn check_without_real_time(
     objects: &Objects<'_>,
     settings: &Settings,
-    order: Order,
+    order: OrderRequirement,
 ) -> CheckResult {
     let register = Register {
         initial: settings.initial.clone(),
@@ -118,7 +118,7 @@ fn first_unwritten_value(history: &History) -> Option<Value> {
 /// which stores each value in a compact form called a *cell*.
 fn is_certainly_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let cells = &object.objects.transcript.cells;
-    let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);
+    let mut symbols = HashMap::from_iter([(Cell::NIL, INITIAL_SYMBOL)]);
     // Maps each distinct value to a small integer, its *symbol*. Returns `None` for a list, which
     // needs the full check.
     let mut to_symbol = |value: Cell| {

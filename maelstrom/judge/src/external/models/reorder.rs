@@ -32,7 +32,7 @@ const SEARCH_BUDGET_PER_STEP: usize = 20;
 
 /// The constraint on the order of operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Order {
+pub(super) enum OrderRequirement {
     /// Each session (the operations of one process) must keep its order, as in sequential
     /// consistency.
     Sessions,
@@ -52,7 +52,11 @@ struct Step<'a, Op> {
 
 /// Checks whether all operations on all objects can be put into one order in which every response
 /// is correct according to `model`.
-pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Order) -> CheckResult {
+pub(super) fn check<M: Sequential>(
+    model: &M,
+    objects: &Objects<'_>,
+    order: OrderRequirement,
+) -> CheckResult {
     let attempts: Vec<Vec<Attempt>> = (0..objects.len())
         .map(|object| objects.get(object).attempts())
         .collect();
@@ -86,7 +90,7 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
     }
     // Without session constraints, the objects are independent, so a combined search would add
     // nothing.
-    if order == Order::Any || objects.len() == 1 {
+    if order == OrderRequirement::Any || objects.len() == 1 {
         return undecided_result.unwrap_or_default();
     }
     steps.sort_by_key(|step| step.attempt.invoked);
@@ -115,7 +119,7 @@ struct PlacedStep {
 struct Search<'a, M: Sequential> {
     model: &'a M,
     steps: &'a [Step<'a, M::Op>],
-    order: Order,
+    order: OrderRequirement,
     /// For each step, the steps of the same session that directly follow it. They can be placed
     /// only after that step. An *indeterminate* step (one without a response) has no successors,
     /// because it may take effect at any later time.
@@ -151,14 +155,14 @@ struct DeadEnd {
 
 impl<'a, M: Sequential> Search<'a, M> {
     /// Prepares a search. The steps must be in invocation order.
-    fn new(model: &'a M, steps: &'a [Step<'a, M::Op>], order: Order) -> Self {
+    fn new(model: &'a M, steps: &'a [Step<'a, M::Op>], order: OrderRequirement) -> Self {
         let (mut successors, mut ready_steps) = (vec![Vec::new(); steps.len()], BTreeSet::new());
         let mut latest_step_by_session: BTreeMap<_, usize> = BTreeMap::new();
         for (step, Step { attempt, .. }) in steps.iter().enumerate() {
-            // With `Order::Any`, the invocation index makes each operation a session of its own.
+            // With `OrderRequirement::Any`, the invocation index makes each operation a session of its own.
             let session = (
                 attempt.process,
-                (order == Order::Any).then_some(attempt.invoked),
+                (order == OrderRequirement::Any).then_some(attempt.invoked),
             );
             match latest_step_by_session.get(&session) {
                 Some(previous) => successors[*previous].push(step),
@@ -316,10 +320,10 @@ impl<'a, M: Sequential> Search<'a, M> {
                 )
             });
         let property = match self.order {
-            Order::Sessions => {
+            OrderRequirement::Sessions => {
                 "sequentially consistent: no order that keeps the order of each process"
             }
-            Order::Any => "serializable: no order",
+            OrderRequirement::Any => "serializable: no order",
         };
         let text = format!(
             "the history is not {property} explains every response. The longest one ends before these operations:{}",

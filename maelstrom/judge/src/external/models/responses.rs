@@ -26,7 +26,7 @@ use super::{CasReturns, Options};
 use crate::edn::{Cell, Value};
 use crate::external::reader::{
     AnswerKind, CliOption, Field, Payload, ResponseClassifier, Transcript, format_answer_option,
-    format_option_value, mentioned_outcome, option,
+    format_option, format_option_value, mentioned_outcome,
 };
 use crate::history::Kind;
 
@@ -35,7 +35,7 @@ use crate::history::Kind;
 pub(super) struct ResponseMeanings {
     /// One response classifier for each of the model's functions. The classifiers do not cover
     /// responses to queries, which are in `results`.
-    pub answers: Vec<ResponseClassifier>,
+    pub classifiers: Vec<ResponseClassifier>,
     /// Maps a query response to the value that it represents, or to `None` if that value is
     /// unknown. Responses that are plain values have no entry.
     results: HashMap<Cell, Option<Cell>>,
@@ -95,7 +95,7 @@ impl ResponseMeanings {
             ResponseClassifier::new(function.name, payload)
         });
         let mut meanings = ResponseMeanings {
-            answers: classifiers.collect(),
+            classifiers: classifiers.collect(),
             cas_returns: options.cas_returns,
             cas_may_return_nil: false,
             cli_options: Vec::from_iter(
@@ -131,8 +131,8 @@ impl ResponseMeanings {
             .pairs(transcript)
             .filter(|pair| pair.completion.kind == Some(Kind::Ok))
         {
-            let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
-            let classifier = &mut meanings.answers[pair.function];
+            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let classifier = &mut meanings.classifiers[pair.function];
             let is_number = answer.as_int().is_some();
             match pair.role {
                 Role::Query if answer.is_nil_or_absent() => {}
@@ -167,7 +167,7 @@ impl ResponseMeanings {
             }
         }
         if meanings
-            .answers
+            .classifiers
             .iter()
             .any(ResponseClassifier::has_success_word)
         {
@@ -176,7 +176,7 @@ impl ResponseMeanings {
             let functions = paired_operations
                 .functions
                 .iter()
-                .zip(&mut meanings.answers);
+                .zip(&mut meanings.classifiers);
             for (_, classifier) in functions.filter(|(function, _)| function.role == Role::Cas) {
                 classifier.expect_confirmation();
             }
@@ -188,7 +188,11 @@ impl ResponseMeanings {
                 meanings.cas_returns,
                 Some(CasReturns::Found | CasReturns::Left)
             );
-        for (function, classifier) in paired_operations.functions.iter().zip(&meanings.answers) {
+        for (function, classifier) in paired_operations
+            .functions
+            .iter()
+            .zip(&meanings.classifiers)
+        {
             let may_find_nil = function.role == Role::Cas && meanings.cas_may_return_nil;
             meanings.unknown_response_hint = meanings
                 .unknown_response_hint
@@ -236,7 +240,7 @@ impl ResponseMeanings {
             .pairs(transcript)
             .filter(|pair| pair.role == Role::Update && pair.completion.kind == Some(Kind::Ok));
         updates.find_map(|pair| {
-            let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
             if answer.is_nil_or_absent()
                 || splitter.is_echo(&pair, answer)
                 || splitter.argument(&pair).is_nil_or_absent()
@@ -245,7 +249,8 @@ impl ResponseMeanings {
             }
             let value = transcript.cells.value(answer);
             let data = field_with_meaning(&value, Field::Value, transcript).unwrap_or(&value);
-            let is_data = data != &value || self.answers[pair.function].outcome(answer).is_none();
+            let is_data =
+                data != &value || self.classifiers[pair.function].outcome(answer).is_none();
             let is_blank = data.is_nil() || data.as_str() == Some("");
             let function = paired_operations.functions[pair.function].name;
             (is_data && !is_blank).then(|| {
@@ -277,10 +282,10 @@ impl ResponseMeanings {
             .pairs(transcript)
             .filter(|pair| pair.role == Role::Cas)
         {
-            let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
             let is_data = pair.completion.kind == Some(Kind::Ok)
                 && !splitter.is_echo(&pair, answer)
-                && self.answers[pair.function].outcome(answer).is_none();
+                && self.classifiers[pair.function].outcome(answer).is_none();
             if is_data {
                 let (answer, argument) = (
                     value(answer),
@@ -354,7 +359,7 @@ impl ResponseMeanings {
                     self.results.insert(cell, None);
                     self.unknown_response_hint.get_or_insert_with(|| {
                         let [info, empty, value] = ["info", "empty", "value"]
-                            .map(|meaning| option("answer", meaning, &format_option_value(&answer)));
+                            .map(|meaning| format_option("answer", meaning, &format_option_value(&answer)));
                         format!(
                             "no client wrote {answer}, which a {} returned: use {info} if it is an error, {empty} if \
                              it means that there is no value, or {value} if it is a value",
@@ -410,7 +415,7 @@ impl ResponseMeanings {
                 (answer.as_map().is_some() && result.is_some()) || declared_kind.is_some();
             if !is_certain && !noted_meanings.contains(&meaning) {
                 noted_meanings.push(meaning);
-                let option = option("answer", "value", &answer.words());
+                let option = format_option("answer", "value", &answer.to_prose());
                 notes.push(format!(
                     "the answer {answer}, which no client wrote, was read as {meaning}; if it is a value, use {option}"
                 ));

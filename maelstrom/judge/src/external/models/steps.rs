@@ -12,7 +12,7 @@ use super::check_result::CheckResult;
 use crate::check::Analysis;
 use crate::edn::Value;
 use crate::external::reader::{
-    AnswerKind, CliOption, Field, Transcript, mentioned_outcome, option,
+    AnswerKind, CliOption, Field, Transcript, format_option, mentioned_outcome,
 };
 use crate::history::{History, Kind, Operation};
 
@@ -139,7 +139,11 @@ pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliO
     let option_for_name = |name: &str| {
         let name = name.trim_start_matches(':');
         let meaning = step_name(name, write_name).filter(|meaning| *meaning != name)?;
-        Some(CliOption::inferred(option("operation", meaning, name)))
+        Some(CliOption::inferred(format_option(
+            "operation",
+            meaning,
+            name,
+        )))
     };
     names
         .into_iter()

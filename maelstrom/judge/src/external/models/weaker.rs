@@ -17,7 +17,7 @@ use super::consistency::is_eventual;
 use super::keyed::check_each_object;
 use super::objects::Objects;
 use super::operations::Role;
-use super::reorder::Order;
+use super::reorder::OrderRequirement;
 use super::{MultiObjectChecker, NamedModel, ObjectChecker, Options, Settings, transactions};
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
@@ -138,10 +138,10 @@ impl WeakerModelCheck<'_> {
         {
             return self.undecided_result(name, &reason);
         }
-        let result = self.search_without_real_time(if level.respects_session_order() {
-            Order::Sessions
+        let result = self.search_without_real_time(if level.respects_only_session_order() {
+            OrderRequirement::Sessions
         } else {
-            Order::Any
+            OrderRequirement::Any
         });
         // `is_serial` is true for sequential consistency and serializability, which the search checks exactly. In all
         // other cases, the search checked a stronger model than requested, so only a valid result is conclusive.
@@ -152,7 +152,7 @@ impl WeakerModelCheck<'_> {
         }
     }
 
-    fn search_without_real_time(&self, order: Order) -> CheckResult {
+    fn search_without_real_time(&self, order: OrderRequirement) -> CheckResult {
         let mut findings = self.check_linearizability().findings();
         findings.retain(|finding| ORDER_INDEPENDENT_ANOMALIES.contains(&&*finding.anomaly));
         if findings.is_empty() {

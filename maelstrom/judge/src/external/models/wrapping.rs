@@ -15,7 +15,7 @@ use super::objects::{OperationPair, PairedOperations};
 use super::operations::Role;
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells, Value};
-use crate::external::reader::{CliOption, Field, Transcript, option};
+use crate::external::reader::{CliOption, Field, Transcript, format_option};
 
 /// The fields that are recognized in a wrapper map.
 const ARGUMENT_FIELDS: [Field; 5] = [
@@ -65,8 +65,8 @@ pub(super) fn unwrap_arguments(
     {
         return Err(format!(
             "if the field {name:?} of the arguments is a key, use {}. If not, use {}",
-            option("field", "key", name),
-            option("field", "ignore", name)
+            format_option("field", "key", name),
+            format_option("field", "ignore", name)
         ));
     }
     let positions = paired_operations

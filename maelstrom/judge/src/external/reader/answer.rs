@@ -107,11 +107,11 @@ pub(super) enum OutcomeSignal {
     /// A status, type or answer field has a recognized value.
     Status(AnswerKind),
     /// A flag (a boolean field such as `success`) or an error field has a recognized value.
-    Other(AnswerKind),
+    FlagOrError(AnswerKind),
     /// An error field has an unrecognized value.
     UnknownError,
     /// A success flag or a status field holds an unrecognized word.
-    UnknownFlag,
+    UnknownFlagOrStatus,
 }
 
 impl OutcomeSignal {
@@ -119,7 +119,7 @@ impl OutcomeSignal {
     /// depends on it. Every unrecognized word in a flag or a status field qualifies. An
     /// unrecognized error qualifies if it looks like a rejection and no status field confirms the
     /// rejection.
-    pub fn unknown_word(
+    pub fn first_word_to_declare(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
         let is_rejected = (signals.clone()).any(|(signal, _)| {
@@ -129,7 +129,7 @@ impl OutcomeSignal {
             )
         });
         let is_unknown = |(signal, value): &(OutcomeSignal, Value)| match signal {
-            OutcomeSignal::UnknownFlag => true,
+            OutcomeSignal::UnknownFlagOrStatus => true,
             OutcomeSignal::UnknownError => {
                 !is_rejected
                     && value.as_name().and_then(mentioned_outcome) == Some(AnswerKind::Failure)
@@ -142,7 +142,7 @@ impl OutcomeSignal {
     /// Returns the first unrecognized error that makes its operation indeterminate. Skips errors
     /// that contain a word such as "timeout", because an indeterminate outcome is correct for those
     /// errors.
-    pub fn unknown_error(
+    pub fn first_unrecognized_error(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
         let is_rejected = signals
@@ -165,11 +165,11 @@ impl OutcomeSignal {
         for signal in signals {
             is_rejected |= signal == OutcomeSignal::Status(AnswerKind::Failure);
             match signal {
-                OutcomeSignal::Status(answer_kind) | OutcomeSignal::Other(answer_kind) => {
+                OutcomeSignal::Status(answer_kind) | OutcomeSignal::FlagOrError(answer_kind) => {
                     highest_priority_kind = highest_priority_kind.max(Some(answer_kind))
                 }
                 OutcomeSignal::UnknownError => has_error = true,
-                OutcomeSignal::UnknownFlag => {
+                OutcomeSignal::UnknownFlagOrStatus => {
                     highest_priority_kind = Some(AnswerKind::Indeterminate)
                 }
             }
@@ -222,25 +222,30 @@ impl Transcript {
         };
         Some(match field {
             Field::Success | Field::Condition if value.is_nil() => {
-                OutcomeSignal::Other(AnswerKind::Indeterminate)
+                OutcomeSignal::FlagOrError(AnswerKind::Indeterminate)
             }
             Field::Success | Field::Condition if value.as_name().is_some_and(is_word) => {
-                answer_kind().map_or(OutcomeSignal::UnknownFlag, OutcomeSignal::Other)
+                answer_kind().map_or(
+                    OutcomeSignal::UnknownFlagOrStatus,
+                    OutcomeSignal::FlagOrError,
+                )
             }
-            Field::Success | Field::Condition => OutcomeSignal::Other(if as_flag()? {
+            Field::Success | Field::Condition => OutcomeSignal::FlagOrError(if as_flag()? {
                 AnswerKind::Success
             } else {
                 AnswerKind::Failure
             }),
-            Field::Failure if as_flag()? => OutcomeSignal::Other(AnswerKind::Failure),
-            Field::Indeterminate if as_flag()? => OutcomeSignal::Other(AnswerKind::Indeterminate),
-            Field::Found if !as_flag()? => OutcomeSignal::Other(AnswerKind::Empty),
+            Field::Failure if as_flag()? => OutcomeSignal::FlagOrError(AnswerKind::Failure),
+            Field::Indeterminate if as_flag()? => {
+                OutcomeSignal::FlagOrError(AnswerKind::Indeterminate)
+            }
+            Field::Found if !as_flag()? => OutcomeSignal::FlagOrError(AnswerKind::Empty),
             Field::Status | Field::Kind | Field::Answer => OutcomeSignal::Status(
                 answer_kind().or_else(|| classify_http_status(value.as_int()?))?,
             ),
             Field::Error if *value == Value::Bool(true) => OutcomeSignal::UnknownError,
             Field::Error if !means_no_error(value) => {
-                answer_kind().map_or(OutcomeSignal::UnknownError, OutcomeSignal::Other)
+                answer_kind().map_or(OutcomeSignal::UnknownError, OutcomeSignal::FlagOrError)
             }
             _ => return None,
         })

@@ -40,7 +40,7 @@ impl CliOption {
         let is_argument = field == Field::Value && rank == Rank::Argument;
         let is_jepsen_name = *meaning == name || name == "exception";
         Some(CliOption {
-            option: option(
+            option: format_option(
                 "field",
                 if is_argument {
                     ARGUMENT_MEANING
@@ -66,7 +66,7 @@ impl CliOption {
 pub(crate) fn format_option_value(value: &Value) -> String {
     match value {
         Value::Nil => "null".to_owned(),
-        value => without_colon(&value.words()).to_owned(),
+        value => without_colon(&value.to_prose()).to_owned(),
     }
 }
 
@@ -81,7 +81,7 @@ pub(crate) fn format_answer_option(scope: &str, answer_kind: AnswerKind, answer:
         .find(|(_, candidate)| *candidate == answer_kind)
         .expect("every kind of answer has a name");
     let separator = if scope.is_empty() { "" } else { ":" };
-    option(
+    format_option(
         "answer",
         &format!("{scope}{separator}{meaning}"),
         &format_option_value(answer),
@@ -90,7 +90,7 @@ pub(crate) fn format_answer_option(scope: &str, answer_kind: AnswerKind, answer:
 
 /// Formats the option `--name meaning=word`, with shell quotes where needed. Examples are
 /// `--answer fail=nope` and `--answer 'fail=not now'`.
-pub(crate) fn option(name: &str, meaning: &str, word: &str) -> String {
+pub(crate) fn format_option(name: &str, meaning: &str, word: &str) -> String {
     let mut argument = Cow::from(format!("{meaning}={word}"));
     if !argument
         .chars()

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, anyhow, ensure};
 
 use super::answer::AnswerKind;
-use super::cli_option::{CliOption, format_option_value, option};
+use super::cli_option::{CliOption, format_option, format_option_value};
 use super::field::{Field, Rank};
 use crate::edn::Value;
 use crate::history::Kind;
@@ -161,13 +161,13 @@ impl Dialect {
                 "{name:?} has two meanings"
             );
             self.answer_fields.push((operation.to_owned(), role));
-            self.record_declared_option(option("field", meaning, name));
+            self.record_declared_option(format_option("field", meaning, name));
             return Ok(());
         }
         let field = parse_meaning(&FIELD_MEANINGS, meaning)?;
         ensure!(!self.fields.contains_key(name), "{name:?} has two meanings");
         self.insert_field(name, field, Rank::Declared, meaning == ARGUMENT_MEANING);
-        self.record_declared_option(option("field", meaning, name));
+        self.record_declared_option(format_option("field", meaning, name));
         Ok(())
     }
 
@@ -191,7 +191,7 @@ impl Dialect {
             .iter()
             .any(|existing| existing.scope == scope && existing.word == word);
         ensure!(!is_already_defined, "{word:?} has two meanings");
-        self.record_declared_option(option("answer", meaning, &word));
+        self.record_declared_option(format_option("answer", meaning, &word));
         self.answers.push(AnswerMeaning {
             scope,
             word,
@@ -212,7 +212,7 @@ impl Dialect {
             self.types.insert(word.to_owned(), kind).is_none(),
             "{word:?} has two meanings"
         );
-        self.record_declared_option(option("type", meaning, word));
+        self.record_declared_option(format_option("type", meaning, word));
         Ok(())
     }
 
@@ -227,7 +227,7 @@ impl Dialect {
         let name = without_colon(name);
         let previous_meaning = self.operations.insert(name.to_owned(), meaning.to_owned());
         ensure!(previous_meaning.is_none(), "{name:?} has two meanings");
-        self.record_declared_option(option("operation", meaning, name));
+        self.record_declared_option(format_option("operation", meaning, name));
         Ok(())
     }
 
@@ -309,7 +309,7 @@ impl Dialect {
         if self.answer_field_meaning(operation).is_none() {
             self.answer_fields
                 .push((operation.to_owned(), Field::Status));
-            self.add_cli_option(CliOption::inferred(option(
+            self.add_cli_option(CliOption::inferred(format_option(
                 "field",
                 &format!("{operation}:status"),
                 name,
@@ -323,7 +323,11 @@ impl Dialect {
         if self.entry_kind(word).is_none() {
             let word = format_option_value(word);
             if word != kind.name() {
-                self.add_cli_option(CliOption::inferred(option("type", kind.name(), &word)));
+                self.add_cli_option(CliOption::inferred(format_option(
+                    "type",
+                    kind.name(),
+                    &word,
+                )));
             }
             self.types.insert(word, kind);
         }
@@ -400,7 +404,7 @@ impl Dialect {
     pub(super) fn entry_kind(&self, word: &Value) -> Option<Kind> {
         let kind_from_answer = || {
             word.as_name()
-                .and(self.answer_kind(word))
+                .and(self.declared_unscoped_answer_kind(word))
                 .map(AnswerKind::outcome)
         };
         self.types
@@ -432,7 +436,7 @@ impl Dialect {
 
     /// Returns the meaning that the user declared for a response. Ignores declarations that are
     /// limited to one operation or status field.
-    pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
+    pub(crate) fn declared_unscoped_answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
         self.declared_answer_kind("", answer)
     }
 

@@ -37,7 +37,7 @@ pub use parse::encoding::{MAX_TEXT_BYTES, read_text};
 pub use parse::source::MAX_ENTRY_BYTES;
 pub(crate) use {
     answer::{AnswerKind, mentioned_outcome},
-    cli_option::{CliOption, format_answer_option, format_option_value, option},
+    cli_option::{CliOption, format_answer_option, format_option, format_option_value},
     field::Field,
     infer::answers::{Payload, ResponseClassifier},
     time::Timestamp,

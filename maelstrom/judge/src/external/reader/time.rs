@@ -5,7 +5,7 @@
 
 use super::Entry;
 use super::field::TIME_UNITS;
-use crate::edn::{Cell, Cells, Instant, Value, look_up, nanoseconds_of_day};
+use crate::edn::{Cell, Cells, Instant, Value, look_up, parse_nanos_since_midnight};
 
 /// A table of `(threshold, unit)` pairs for guessing the unit of a Unix timestamp. A timestamp gets the unit of the
 /// highest threshold that it reaches.
@@ -104,7 +104,7 @@ impl RawTime {
                     + integer_field("nanos nanos_since_epoch").unwrap_or(0),
             )
         };
-        let time_of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
+        let time_of_day = || parse_nanos_since_midnight(text).filter(|_| text.contains(':'));
         // Accept two Go formats. Go's logger writes dates with slashes, and Go's `time.Time` appends the name of the
         // time zone.
         let date = text.trim_end_matches(" UTC").replace('/', "-");

@@ -100,7 +100,7 @@ impl Guest {
     /// Handles `sendfile`. The call proceeds if both files are regular files. Any other kind of file could make the
     /// call block, so the handler returns `EINVAL`, as Linux does for unsupported files. Language runtimes react to
     /// that error by copying the bytes themselves.
-    pub(super) fn send_file(&mut self, id: Id) -> HandlerResult {
+    pub(super) fn handle_sendfile(&mut self, id: Id) -> HandlerResult {
         let (_, [output, input, ..]) = self.tracee_and_arguments(id);
         for fd in [output, input] {
             if self.descriptor(id, fd)?.file_type() != FileType::RegularFile {
@@ -150,7 +150,7 @@ impl Guest {
 
     /// Handles `utimensat`. The guest's current virtual time is never written to the real file system. The virtual
     /// clock is set to a date in the past, so tools that run later would consider the file stale.
-    pub(super) fn set_times(&mut self, id: Id) -> HandlerResult {
+    pub(super) fn handle_utimensat(&mut self, id: Id) -> HandlerResult {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate_paths(id, Sysno::utimensat)?;
         let (tracee, [fd, path_address, times_address, flags, ..]) = self.tracee_and_arguments(id);
@@ -196,7 +196,7 @@ impl Guest {
 
     /// Handles `getdents64`. The entries of a mounted directory are returned in a fixed order that does not depend on
     /// the underlying file system.
-    pub(super) fn list_directory(&mut self, id: Id) -> HandlerResult {
+    pub(super) fn handle_getdents(&mut self, id: Id) -> HandlerResult {
         let (tracee, [fd, address, capacity, ..]) = self.tracee_and_arguments(id);
         let directory = self.descriptor(id, fd)?;
         let inode = Inode::from(&directory.stat);

@@ -56,7 +56,7 @@ impl Guest {
                 let timeout = read_timespec(tracee, timeout_or_value2)?;
                 let deadline = timeout.map(|duration| match duration {
                     Duration::ZERO => Deadline::Virtual(self.clock.now()),
-                    _ => self.clock.after(duration),
+                    _ => self.clock.deadline_after(duration),
                 });
                 self.wait_on_futex(id, futex, deadline)
             }

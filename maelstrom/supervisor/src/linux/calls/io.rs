@@ -172,7 +172,7 @@ impl Guest {
             return Ok(Outcome::PROCEED);
         };
         let wait = Wait::new(Event::Files(vec![(file, events)]), Resume::Proceed)
-            .until(Some(self.clock.after(delay)), Resume::Proceed);
+            .until(Some(self.clock.deadline_after(delay)), Resume::Proceed);
         Ok(Outcome::Wait(wait))
     }
 
@@ -188,7 +188,10 @@ impl Guest {
         let result = self.execute_call(id, call, &[fd, nonblocking_command as u64, lock])?;
         if nonblocking_command != command as i32 && result == -i64::from(libc::EAGAIN) {
             let wait = Wait::new(Event::Never, Resume::Restart)
-                .until(Some(self.clock.after(LOCK_RETRY_INTERVAL)), Resume::Restart)
+                .until(
+                    Some(self.clock.deadline_after(LOCK_RETRY_INTERVAL)),
+                    Resume::Restart,
+                )
                 .on_signal(Some(Resume::InterruptAfterAttempt));
             return Ok(Outcome::Wait(wait));
         }

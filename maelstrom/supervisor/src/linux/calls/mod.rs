@@ -100,11 +100,11 @@ impl Guest {
 
             openat => self.handle_open(id),
             fstat | FSTATAT | statx => self.handle_stat(id, call),
-            getdents64 => self.list_directory(id),
+            getdents64 => self.handle_getdents(id),
             getcwd | readlinkat => self.handle_path_query(id, call),
-            utimensat => self.set_times(id),
+            utimensat => self.handle_utimensat(id),
             pwrite64 | pwritev | ftruncate | fallocate => self.handle_file_change(id, first_arg),
-            sendfile => self.send_file(id),
+            sendfile => self.handle_sendfile(id),
             mkdirat | mknodat | linkat | symlinkat | renameat | renameat2 | unlinkat | truncate => {
                 self.handle_path_change(id, call)
             }

@@ -98,7 +98,10 @@ impl Guest {
             let wait = Wait::new(Event::Files(files), Resume::Proceed).with_signal_mask(mask);
             Ok(if has_invalid_fd {
                 // Let the kernel execute the call right away. It reports `POLLNVAL` without blocking.
-                wait.until(Some(guest.clock.after(Duration::ZERO)), Resume::Proceed)
+                wait.until(
+                    Some(guest.clock.deadline_after(Duration::ZERO)),
+                    Resume::Proceed,
+                )
             } else {
                 wait.until(None, Resume::Return(0))
             })
@@ -237,7 +240,7 @@ impl Guest {
         let mut wait = build_wait(self)?;
         wait.deadline = wait
             .deadline
-            .or(timeout.map(|duration| self.clock.after(duration)));
+            .or(timeout.map(|duration| self.clock.deadline_after(duration)));
         Ok(Outcome::Wait(wait))
     }
 }

@@ -57,7 +57,7 @@ impl Guest {
         let deadline = if is_absolute {
             Deadline::on_clock(first as i32, time)
         } else {
-            self.clock.after(time)
+            self.clock.deadline_after(time)
         };
         let end = self.clock.time_of(deadline);
         if time.is_zero() || end <= self.clock.now() {

@@ -340,12 +340,12 @@ impl Guest {
             let deadline = if setting.is_absolute {
                 Deadline::on_clock(timer.clock, setting.value)
             } else {
-                clock.after(setting.value)
+                clock.deadline_after(setting.value)
             };
             // Timers fire only at the start of `Guest::run`, so this timer cannot fire immediately. If its deadline has
             // already passed, replace the deadline with a zero timeout, which expires as soon as possible.
             let deadline = if clock.has_expired(deadline) {
-                clock.after(Duration::ZERO)
+                clock.deadline_after(Duration::ZERO)
             } else {
                 deadline
             };

@@ -21,14 +21,14 @@ use std::process::Command;
 const GOMAXPROCS: &str = "GOMAXPROCS";
 
 /// Makes Go run goroutines on four threads, so that pausing one thread does not pause every goroutine.
-pub fn use_four_cores(command: &mut Command) {
+pub fn use_four_threads(command: &mut Command) {
     command.env(GOMAXPROCS, "4");
 }
 
 /// Makes Go run goroutines on one thread, unless the user has set `GOMAXPROCS`. With several threads, each new
 /// goroutine wakes another thread, which triples the number of stops. Using one thread is safe, because Go programs
 /// work with any number of threads.
-pub fn use_one_core(command: &mut Command) {
+pub fn use_one_thread(command: &mut Command) {
     if std::env::var_os(GOMAXPROCS).is_none()
         && command.get_envs().all(|(name, _)| name != GOMAXPROCS)
     {

@@ -24,7 +24,8 @@ const PTRACE_SYSCALL_INFO_ENTRY: u8 = 1;
 pub enum Stop {
     /// The thread is entering a system call that the seccomp filter hands to the supervisor.
     Seccomp,
-    /// The thread is entering or leaving a system call. This stop occurs only after [`Tracee::resume_to_call`].
+    /// The thread is entering or leaving a system call. This stop occurs only after
+    /// [`Tracee::resume_until_syscall_stop`].
     Call,
     Signal(i32),
     /// The thread has created another thread or a process.
@@ -73,7 +74,7 @@ impl Tracee {
     }
 
     /// Resumes the thread until it enters or leaves any system call.
-    pub fn resume_to_call(self, signal: i32) -> io::Result<()> {
+    pub fn resume_until_syscall_stop(self, signal: i32) -> io::Result<()> {
         // SAFETY: `data` is an integer, not a pointer.
         unsafe { self.request(libc::PTRACE_SYSCALL as _, signal as usize) }
     }
@@ -125,7 +126,7 @@ impl Tracee {
     }
 
     /// At a [`Stop::Clone`], returns the thread that was just created.
-    pub fn new_child(self) -> io::Result<Tracee> {
+    pub fn created_thread(self) -> io::Result<Tracee> {
         let mut id = 0u64;
         // SAFETY: the request writes one 64-bit word.
         unsafe { self.request(libc::PTRACE_GETEVENTMSG as _, &raw mut id as usize) }?;

@@ -167,7 +167,7 @@ impl Guest {
             .scheduler_rng
             .random_range(Duration::ZERO..max_duration);
         preemption.debt_end = preemption.debt_end.max(self.clock.now()) + DEBT_FACTOR * duration;
-        let end = self.clock.expiry(self.clock.after(duration));
+        let end = self.clock.expiry(self.clock.deadline_after(duration));
         self.thread(id).pause = Some(Pause { location, end });
         Some(self.delay_thread(duration, resume))
     }

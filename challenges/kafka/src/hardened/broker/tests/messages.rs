@@ -8,7 +8,7 @@
 
 use tokio::time::Instant;
 
-use super::single_broker::{SingleBroker, empty_batch, member};
+use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Entry;
@@ -28,7 +28,7 @@ fn batch_with_entry(epoch: u64) -> Batch {
     let entry = Entry {
         key: "a".into(),
         msg: 1.into(),
-        origin: member(0),
+        origin: first_incarnation_of(0),
         number: 1,
     };
     let appended = AppendEntries {
@@ -77,9 +77,10 @@ fn broker_after_leader_change(node: usize) -> SingleBroker {
     let mut fixture = SingleBroker::start(node, 3);
     fixture.broker.submit(key.into(), 1.into(), fixture.now);
     assert_eq!(fixture.take_batch_for(0).forwarded.len(), 1);
-    let new_record = fixture
-        .leadership()
-        .with_new_leader(member(1), vec![member(1), member(2)]);
+    let new_record = fixture.leadership().with_new_leader(
+        first_incarnation_of(1),
+        vec![first_incarnation_of(1), first_incarnation_of(2)],
+    );
     fixture.broker.apply_leadership(0, new_record, fixture.now);
     fixture
 }
@@ -115,9 +116,10 @@ fn follower_ignores_entries_from_wrong_leader_or_epoch() {
 #[test]
 fn follower_replies_with_leadership_record_only_if_ack_is_stale() {
     let mut n0 = SingleBroker::start(0, 3);
-    let new_record = n0
-        .leadership()
-        .with_new_leader(member(1), vec![member(1), member(2)]);
+    let new_record = n0.leadership().with_new_leader(
+        first_incarnation_of(1),
+        vec![first_incarnation_of(1), first_incarnation_of(2)],
+    );
     n0.broker.apply_leadership(0, new_record.clone(), n0.now);
     // `n0` is now a follower in epoch 1, so only the ack from epoch 0 is stale.
     n0.receive(2, batch_with_ack(1));

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::single_broker::member;
+use super::single_broker::first_incarnation_of;
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::leadership::{Leadership, Proposal};
@@ -56,7 +56,9 @@ fn proposal_is_retried_after_a_lin_kv_error() {
         "the proposal may have taken effect"
     );
     assert_eq!(next_proposal(&mut broker, &mut now), first_proposal);
-    let current_record = first_proposal.from.with_in_sync(vec![member(0)]);
+    let current_record = first_proposal
+        .from
+        .with_in_sync(vec![first_incarnation_of(0)]);
     broker.on_proposal_decided(&first_proposal, current_record.clone(), now);
     assert!(broker.shards[0].pending.is_none());
     assert_eq!(broker.shards[0].leadership, Some(current_record));
@@ -68,11 +70,13 @@ fn outcome_of_old_proposal_does_not_clear_new_proposal() {
     let mut now = Instant::now();
     let mut broker = out_of_sync_broker(now);
     let first_proposal = next_proposal(&mut broker, &mut now);
-    let new_record: Leadership = first_proposal.from.with_in_sync(vec![member(0), member(2)]);
+    let new_record: Leadership = first_proposal
+        .from
+        .with_in_sync(vec![first_incarnation_of(0), first_incarnation_of(2)]);
     broker.apply_leadership(0, new_record.clone(), now);
     let takeover = Proposal {
         shard: 0,
-        to: new_record.with_new_leader(member(2), vec![member(2)]),
+        to: new_record.with_new_leader(first_incarnation_of(2), vec![first_incarnation_of(2)]),
         from: new_record,
     };
     broker.shards[0].pending = Some(PendingProposal {
@@ -80,7 +84,7 @@ fn outcome_of_old_proposal_does_not_clear_new_proposal() {
         retry_at: None,
     });
     broker.on_proposal_decided(&first_proposal, takeover.from.clone(), now);
-    assert!(broker.shards[0].is_taking_over(member(2)));
+    assert!(broker.shards[0].is_taking_over(first_incarnation_of(2)));
     broker.on_proposal_decided(&takeover, takeover.to.clone(), now);
     assert!(broker.shards[0].is_leader());
 }

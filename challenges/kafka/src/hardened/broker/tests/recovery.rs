@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::single_broker::{SingleBroker, empty_batch, member};
+use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
@@ -71,9 +71,10 @@ fn offset_is_relayed_by_next_heartbeat_but_not_sent_back() {
 #[test]
 fn leadership_record_is_sent_to_in_sync_replica_when_leader_restarts() {
     let mut n0 = SingleBroker::start(0, 3);
-    let new_record = n0
-        .leadership()
-        .with_new_leader(member(1), vec![member(1), member(2)]);
+    let new_record = n0.leadership().with_new_leader(
+        first_incarnation_of(1),
+        vec![first_incarnation_of(1), first_incarnation_of(2)],
+    );
     n0.broker.apply_leadership(0, new_record.clone(), n0.now);
     // This batch comes from the second incarnation of `n1`, which shows that `n1` has restarted.
     n0.receive(1, empty_batch(2));

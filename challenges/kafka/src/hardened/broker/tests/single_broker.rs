@@ -20,7 +20,7 @@ pub struct SingleBroker {
 }
 
 /// Returns the identity of `node` in its first incarnation.
-pub fn member(node: usize) -> Member {
+pub fn first_incarnation_of(node: usize) -> Member {
     Member {
         node,
         incarnation: 1,

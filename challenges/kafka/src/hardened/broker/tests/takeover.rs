@@ -5,7 +5,7 @@
 //! the broker for up to 1000 ms, during which only `n2` replies to it. Nodes that do not reply are *silent*.
 //! `member(1)` is the identity of `n1` in a record.
 
-use super::single_broker::{SingleBroker, empty_batch, member};
+use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
 
 #[test]
 fn healthy_cluster_makes_no_proposals() {
@@ -21,9 +21,10 @@ fn healthy_cluster_makes_no_proposals() {
 #[test]
 fn successor_takes_over_from_a_silent_leader() {
     let mut n1 = SingleBroker::start(1, 3);
-    let expected = n1
-        .leadership()
-        .with_new_leader(member(1), vec![member(1), member(2)]);
+    let expected = n1.leadership().with_new_leader(
+        first_incarnation_of(1),
+        vec![first_incarnation_of(1), first_incarnation_of(2)],
+    );
     assert_eq!(n1.run_until_proposal(1000, &[2]), None);
     assert_eq!(n1.run_until_proposal(1000, &[2]), Some(expected));
 }
@@ -47,9 +48,9 @@ fn takeovers_after_leader_restart_are_staggered() {
         node.run_until_proposal(duration_ms, &[])
             .map(|record| record.leader)
     };
-    assert_eq!(proposed_leader(&mut n1, 10), Some(member(1)));
+    assert_eq!(proposed_leader(&mut n1, 10), Some(first_incarnation_of(1)));
     assert_eq!(proposed_leader(&mut n2, 190), None);
-    assert_eq!(proposed_leader(&mut n2, 60), Some(member(2)));
+    assert_eq!(proposed_leader(&mut n2, 60), Some(first_incarnation_of(2)));
 }
 
 /// `n1` takes over while `n0` and `n2` are silent. The two silent nodes must stay in the in-sync set. Without them,
@@ -59,7 +60,7 @@ fn takeover_keeps_silent_replicas_if_too_few_others_remain() {
     let record = SingleBroker::start(1, 4)
         .run_until_proposal(5000, &[3])
         .expect("n1 takes over, because n3 replies and can become its follower");
-    assert_eq!(record.in_sync, [1, 0, 2].map(member));
+    assert_eq!(record.in_sync, [1, 0, 2].map(first_incarnation_of));
 }
 
 /// `n0` reaches only `n1`, so it is in a minority. It waits 4 s before it removes silent replicas, which gives the
@@ -72,7 +73,7 @@ fn minority_waits_for_the_majority_to_act_first() {
     let record = n0
         .run_until_proposal(1000, &[1])
         .expect("n0 stops waiting for the silent majority");
-    assert_eq!(record.in_sync, [0, 1].map(member));
+    assert_eq!(record.in_sync, [0, 1].map(first_incarnation_of));
 }
 
 #[test]
@@ -80,7 +81,7 @@ fn leader_removes_a_silent_follower() {
     let record = SingleBroker::start(0, 3)
         .run_until_proposal(2000, &[2])
         .expect("n0 proposes to remove the silent n1");
-    assert_eq!(record.in_sync, [0, 2].map(member));
+    assert_eq!(record.in_sync, [0, 2].map(first_incarnation_of));
 }
 
 /// The leader loses contact with `n1`, and 450 ms later with `n2`. For a moment, `n1` therefore appears dead while `n2`
@@ -96,9 +97,10 @@ fn isolated_leader_does_not_remove_followers() {
 fn new_record_is_logged_but_initial_record_is_not() {
     let mut n2 = SingleBroker::start(2, 3);
     assert!(n2.broker.take_log_lines().is_empty());
-    let new_record = n2
-        .leadership()
-        .with_new_leader(member(1), vec![member(1), member(2)]);
+    let new_record = n2.leadership().with_new_leader(
+        first_incarnation_of(1),
+        vec![first_incarnation_of(1), first_incarnation_of(2)],
+    );
     n2.broker.apply_leadership(0, new_record, n2.now);
     let line = "shard 0, version 1: led by n1 in epoch 1, in sync [1, 2]";
     assert_eq!(n2.broker.take_log_lines(), [line]);

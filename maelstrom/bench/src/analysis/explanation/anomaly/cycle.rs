@@ -61,7 +61,7 @@ struct Cycle<'a> {
 }
 
 fn format_value(value: &Option<Value>) -> String {
-    value.as_ref().unwrap_or(&Value::Nil).words()
+    value.as_ref().unwrap_or(&Value::Nil).to_prose()
 }
 
 /// Returns two descriptions of why `first` precedes `second`: a full clause and a short label. `first` and `second` are
@@ -196,7 +196,7 @@ impl<'a> Cycle<'a> {
             });
             let proof = proof.unwrap_or_default();
             let text = format!("{prefix}{first} comes before {second}: {clause}{proof}.");
-            let invoked_at = records.pair(operation).0.time;
+            let invoked_at = records.invocation_and_completion(operation).0.time;
             let record = Record::Operation(operation.index);
             draft.add_event(invoked_at, &records.node(operation), text, record);
             transactions.push(Transaction {
@@ -235,8 +235,8 @@ impl<'a> Cycle<'a> {
                     first: writer,
                     second: reader,
                     key: dependency.key.as_ref()?,
-                    old: None,
-                    new: dependency.next.as_ref()?,
+                    seen_value: None,
+                    expected_value: dependency.next.as_ref()?,
                 }))
             })
             .collect()
@@ -278,7 +278,7 @@ impl<'a> Cycle<'a> {
                     .next
                     .as_ref()
                     .filter(|_| has_missed_a_write)
-                    .map(Value::words),
+                    .map(Value::to_prose),
                 events: events.map(|(_, event)| event).collect(),
             }
         });

@@ -97,12 +97,12 @@ fn describe_order_conflict<'a>(
         .filter(|(read, _)| read.index >= second.index);
     let is_lost = !later_reads.any(|(_, list)| elements(list).contains(diverging_elements[0]));
 
-    let (mut draft, key_name) = (Draft::new(records), key.words());
+    let (mut draft, key_name) = (Draft::new(records), key.to_prose());
     let appends = diverging_elements.map(|element| find_append(records, key, element));
     for (append, element) in appends.iter().zip(diverging_elements) {
         if let Some(append) = append {
-            let label = format!("append {}", element.words());
-            let action = format!("appended {} to key {key_name}", element.words());
+            let label = format!("append {}", element.to_prose());
+            let action = format!("appended {} to key {key_name}", element.to_prose());
             let text = records.describe_action(append, &action, " on ") + ".";
             draft.add_labeled_operation(append, append.time, Tone::Plain, [label, text]);
         }
@@ -112,8 +112,8 @@ fn describe_order_conflict<'a>(
             first,
             second,
             key,
-            old: None,
-            new: diverging_elements[0],
+            seen_value: None,
+            expected_value: diverging_elements[0],
         })
     });
     let order_symptom = (!is_lost).then_some(Symptom::ConflictingOrder {
@@ -143,7 +143,7 @@ fn describe_order_conflict<'a>(
     draft.set_contradiction(events[0], events[1]);
     let are_nodes_known = records.are_nodes_known(&[first, second]);
     let [a, b] = [first, second].map(|read| records.node(read));
-    let lost_element = diverging_elements[0].words();
+    let lost_element = diverging_elements[0].to_prose();
     let claim = match (is_lost, are_nodes_known) {
         (false, true) => format!(
             "{a} returned [{first_list}] for key {key_name}, but {b} returned [{second_list}]"
@@ -197,8 +197,8 @@ fn describe_overwrites<'a>(
         first: first_two[0],
         second: first_two[1],
         key,
-        old: None,
-        new: KeyAccess::from_operation(records, first_two[0], key)?.written?,
+        seen_value: None,
+        expected_value: KeyAccess::from_operation(records, first_two[0], key)?.written?,
     };
     let events = first_two.map(|operation| draft.add_operation(operation, Tone::Wrong));
     for operation in &operations[2..] {

@@ -26,8 +26,10 @@ const OPERATIONS_MAX: usize = EVENTS_MAX - 2;
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let contradiction = records.contradictions.first()?;
     let entries = records.operations(&contradiction.operations);
-    let mut operations: Vec<&Operation> =
-        entries.iter().map(|entry| records.pair(entry).0).collect();
+    let mut operations: Vec<&Operation> = entries
+        .iter()
+        .map(|entry| records.invocation_and_completion(entry).0)
+        .collect();
     operations.dedup_by_key(|operation| operation.index);
     let mut draft = Draft::new(records);
     let conflict = match &*contradiction.anomaly {
@@ -60,7 +62,10 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         .copied()
         .filter(|first| first.f == "echo")
     {
-        let (payload, reply) = (&echo.value, describe_echo_reply(records.pair(echo).1?));
+        let (payload, reply) = (
+            &echo.value,
+            describe_echo_reply(records.invocation_and_completion(echo).1?),
+        );
         claim = match records.known_node(echo) {
             Some(node) => format!("{node} answered the echo {payload} with {reply}"),
             None => format!("the answer to the echo {payload} was {reply}"),
@@ -127,7 +132,7 @@ fn describe_duplicate_id<'a>(
     operations: &[&'a Operation],
 ) -> Option<Conflict<'a>> {
     let first = *operations.first()?;
-    let id = shortened(&id.words(), VALUE_CHARS_MAX);
+    let id = shortened(&id.to_prose(), VALUE_CHARS_MAX);
     // Prefer an example in which two different nodes generated the ID, because that is more informative.
     let mut candidates = operations.iter();
     let op_on_other_node = candidates.find(|op| records.node(op) != records.node(first));
@@ -161,7 +166,7 @@ fn describe_duplicate_id<'a>(
 /// the term.
 fn leader_reply(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
     let completion = records.ok_completion(operation)?;
-    let field = |name: &str| completion.value.get(name).map(Value::words);
+    let field = |name: &str| completion.value.get(name).map(Value::to_prose);
     Some([field("node")?, field("leader")?, field("term")?])
 }
 
@@ -218,7 +223,8 @@ fn describe_split_brain<'a>(
     if let Some(partition) = partition {
         draft.add_fault(partition, Some([&a, &b]));
     }
-    let [a_end, b_end] = [a_last, b_last].map(|last| records.pair(last).0.time);
+    let [a_end, b_end] =
+        [a_last, b_last].map(|last| records.invocation_and_completion(last).0.time);
     let overlap_ms = a_end.min(b_end).saturating_sub(from).as_secs_f64() * 1000.0;
     let detail = format!("in terms {a_term} and {b_term}, for at least {overlap_ms:.0} ms");
     let claim = format!("{a} and {b} led at the same time");

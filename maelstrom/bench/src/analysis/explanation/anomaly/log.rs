@@ -8,7 +8,7 @@ pub(super) mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::view::{LogView, are_last_messages_unpolled, keys};
+use self::view::{LogView, are_last_messages_unpolled, sent_keys};
 use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::Contradiction;
 use crate::check::log::LogAnalysis;
@@ -49,7 +49,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut contradictions = records.contradictions.iter();
     let inconsistency =
         contradictions.find(|contradiction| contradiction.anomaly == INCONSISTENT_OFFSETS);
-    let keys = inconsistency.iter().flat_map(|_| keys(records));
+    let keys = inconsistency.iter().flat_map(|_| sent_keys(records));
     let collisions = keys.flat_map(|key| {
         let mut last_send_by_offset = BTreeMap::new();
         let sends = LogView::all_for_key(records, key)
@@ -88,12 +88,12 @@ fn describe_collision<'a>(
         first: sends[0],
         second: sends[1],
         key,
-        old: None,
-        new: message,
+        seen_value: None,
+        expected_value: message,
     };
     let [a, b] = pair.map(|send| {
-        let label = format!("{} at offset {offset}", send.messages[0].1.words());
-        let label_and_text = [label, send.describe_send(records, &key.words())];
+        let label = format!("{} at offset {offset}", send.messages[0].1.to_prose());
+        let label_and_text = [label, send.describe_send(records, &key.to_prose())];
         draft.add_labeled_operation(
             send.operation,
             send.operation.time,
@@ -104,7 +104,7 @@ fn describe_collision<'a>(
     draft.set_contradiction(a, b);
     let (assignment_phrase, key) = (
         records.subject_and_verb(&sends, ["assigned", "got"]),
-        key.words(),
+        key.to_prose(),
     );
     let claim = format!("{assignment_phrase} offset {offset} of key {key} twice");
     Anomaly {
@@ -170,7 +170,7 @@ fn describe_in_grid<'a>(
             .collect(),
     });
     let picture = Picture::Grid(Grid {
-        title: format!("offset in key {}", key.words()),
+        title: format!("offset in key {}", key.to_prose()),
         columns: columns.iter().map(i64::to_string).collect(),
         rows: rows.collect(),
     });
@@ -195,7 +195,7 @@ fn describe_in_grid<'a>(
             let mut sends = views
                 .iter()
                 .filter(|view| view.is_send && contradiction.values.contains(view.messages[0].1));
-            let poll_invocation_index = records.pair(poll.operation).0.index;
+            let poll_invocation_index = records.invocation_and_completion(poll.operation).0.index;
             let send = sends.find(|send| {
                 send.operation.index < poll_invocation_index
                     && !poll.messages.contains(&send.messages[0])
@@ -204,8 +204,8 @@ fn describe_in_grid<'a>(
                 first: send.operation,
                 second: poll.operation,
                 key,
-                old: None,
-                new: send.messages[0].1,
+                seen_value: None,
+                expected_value: send.messages[0].1,
             }))
         });
         symptoms.extend(missed_send);
@@ -311,7 +311,7 @@ impl<'a> AffectedMessages<'a> {
             None => return Cell::default(),
         };
         Cell {
-            text: message.map_or("–".to_owned(), |(_, message)| message.words()),
+            text: message.map_or("–".to_owned(), |(_, message)| message.to_prose()),
             tone,
         }
     }
@@ -327,7 +327,7 @@ impl<'a> AffectedMessages<'a> {
             };
             (tone != Tone::Plain).then(|| format!("{content} at offset {offset}"))
         });
-        let key = self.contradiction.key.as_ref().map(Value::words);
+        let key = self.contradiction.key.as_ref().map(Value::to_prose);
         let key = key.unwrap_or_default();
         let text = if view.is_send {
             view.describe_send(records, &key)
@@ -356,9 +356,9 @@ impl<'a> AffectedMessages<'a> {
         let key = contradiction
             .key
             .as_ref()
-            .map(Value::words)
+            .map(Value::to_prose)
             .unwrap_or_default();
-        let messages = list(contradiction.values.iter().map(Value::words));
+        let messages = list(contradiction.values.iter().map(Value::to_prose));
         let offsets = list(self.offsets.iter().map(i64::to_string));
         let operations_of = |is_send: bool| -> Vec<&Operation> {
             let views = shown_views.iter().filter(|view| view.is_send == is_send);
@@ -402,7 +402,7 @@ impl<'a> AffectedMessages<'a> {
                 let first_message = contradiction
                     .values
                     .first()
-                    .map(Value::words)
+                    .map(Value::to_prose)
                     .unwrap_or_default();
                 let poll_phrase = describe_pollers(["never returned", "never polled"]);
                 let detail = "it was acknowledged, and other polls returned it".to_owned();

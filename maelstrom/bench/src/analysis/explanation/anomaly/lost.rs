@@ -30,7 +30,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         // Keep a read only if it began after the element was first acknowledged or read, which happened at history
         // index `lost.known`.
         let reads_without_element = last_reads.filter(|last_read| {
-            !last_read.has_element && records.pair(last_read.read).0.index > lost.known
+            !last_read.has_element
+                && records.invocation_and_completion(last_read.read).0.index > lost.known
         });
         let mut reads: Vec<&Operation> = reads_without_element
             .map(|last_read| last_read.read)

@@ -11,7 +11,7 @@ mod stock;
 mod sum;
 
 pub(super) use generic::first_operations;
-pub(super) use log::view::{LogView, keys};
+pub(super) use log::view::{LogView, sent_keys};
 
 use super::draft::Draft;
 use super::records::Records;
@@ -89,9 +89,9 @@ pub(super) struct MissedWrite<'a> {
     pub second: &'a Operation,
     pub key: &'a Value,
     /// The stale value that `second` saw, if any.
-    pub old: Option<&'a Value>,
+    pub seen_value: Option<&'a Value>,
     /// The value that `second` should have seen.
-    pub new: &'a Value,
+    pub expected_value: &'a Value,
 }
 
 impl<'a> Anomaly<'a> {
@@ -125,7 +125,9 @@ pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 }
 
 /// Returns one example of each anomaly that is a cycle of transactions or that concerns a Kafka-style log.
-pub(super) fn cycles_and_logs<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
+pub(super) fn cycle_and_log_examples<'a>(
+    records: &'a Records<'a>,
+) -> impl Iterator<Item = Anomaly<'a>> {
     cycle::find(records)
         .into_iter()
         .chain(log::describe_all_in_grids(records))

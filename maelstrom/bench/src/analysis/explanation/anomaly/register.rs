@@ -138,8 +138,8 @@ impl<'a> Register<'a> {
                 first: missed_call.invocation,
                 second: invalid_call.invocation,
                 key: self.key,
-                old: invalid_call.access.observed,
-                new: missed_call.value_after()?,
+                seen_value: invalid_call.access.observed,
+                expected_value: missed_call.value_after()?,
             }))
         });
         let calls = self.other_calls.iter().chain([invalid_call]).rev();
@@ -164,7 +164,7 @@ impl<'a> Register<'a> {
             });
         let witness = pattern.witness.map(|witness| {
             let event = draft.add_operation(witness.invocation, Tone::Established);
-            let value = witness.value_after().unwrap_or(&Value::Nil).words();
+            let value = witness.value_after().unwrap_or(&Value::Nil).to_prose();
             let label = format!("has {value}");
             let node = records.node(witness.invocation);
             draft.mark_on_lane(event, Shape::Span, Tone::Established, &label, &node);
@@ -262,7 +262,7 @@ impl<'a> Register<'a> {
         let verb = missed_call.access.written.map_or("read", |_| "written");
         let (observation, new_value) = (
             self.describe_observation("still had", "still found"),
-            missed_call.value_after()?.words(),
+            missed_call.value_after()?.to_prose(),
         );
         Some(Pattern {
             claim: format!("{observation}, {delay} after value {new_value} had been {verb}"),
@@ -307,7 +307,7 @@ impl<'a> Register<'a> {
         let (observation, other_node, other_value) = (
             self.describe_observation("had", "found"),
             node(other_read),
-            other_value.words(),
+            other_value.to_prose(),
         );
         (both_are_reads && self.proof.len() == 2).then(|| Pattern {
             claim: format!("{observation}, while {other_node} had value {other_value}"),
@@ -351,7 +351,7 @@ impl<'a> Register<'a> {
         };
         format!(
             "{subject_phrase} {value_phrase} for key {}",
-            self.key.words()
+            self.key.to_prose()
         )
     }
 }
@@ -363,7 +363,7 @@ pub(super) fn double_overwrite_claim(
     value: &Value,
     overwriters: &[&Operation],
 ) -> String {
-    let (key, old_value) = (key.words(), excerpt(value, None));
+    let (key, old_value) = (key.to_prose(), excerpt(value, None));
     let is_same_node = overwriters
         .iter()
         .all(|op| records.node(op) == records.node(overwriters[0]));

@@ -43,7 +43,7 @@ pub(super) fn detect_premature_error(
 /// Returns the operation's execution if the executing node replied from its local state alone. Returns `None` if that
 /// node first exchanged messages with another server.
 pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
-    let execution = last_hop(records, operation)?;
+    let execution = execution_on_last_node(records, operation)?;
     let request = execution
         .hops
         .last()
@@ -65,7 +65,10 @@ pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> O
 
 /// Returns where and when an operation was executed. If its request was forwarded, the executing node is the last node
 /// in the chain.
-pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
+pub(super) fn execution_on_last_node(
+    records: &Records<'_>,
+    operation: &Operation,
+) -> Option<Execution> {
     let table = records.table;
     let mut request = records.request_row(operation)?;
     let mut hops = Vec::new();

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::handling::last_hop;
+use super::handling::execution_on_last_node;
 use crate::edn::Value;
 use crate::explanation::cause::Cause;
 use crate::explanation::records::Records;
@@ -71,7 +71,7 @@ pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> O
         .collect();
     let is_double = |id: &&Value| {
         !id.is_integer()
-            || as_large_number(id).is_some_and(|double| id.words() == double.to_string())
+            || as_large_number(id).is_some_and(|double| id.to_prose() == double.to_string())
     };
     // Require at least two distinct large IDs. A single large ID may be a constant that happens to look rounded.
     (ids.len() > 1 && ids.iter().all(is_double)).then_some(Cause::RoundedIds)
@@ -81,14 +81,17 @@ pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> O
 /// must have handled both, and must have been killed between them. The node may have contacted other servers after the
 /// restart, but the duplicate shows that it did not recover enough state.
 pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
-    let [first, second] = operations.map(|operation| match last_hop(records, operation) {
-        Some(execution) => Some(execution.node),
-        None => records.known_node(operation),
-    });
+    let [first, second] =
+        operations.map(
+            |operation| match execution_on_last_node(records, operation) {
+                Some(execution) => Some(execution.node),
+                None => records.known_node(operation),
+            },
+        );
     let node = first.filter(|node| second.as_ref() == Some(node))?;
     let kill = records.last_kill(
         &node,
-        records.pair(operations[0]).0.time,
+        records.invocation_and_completion(operations[0]).0.time,
         records.ok_completion(operations[1])?.time,
     )?;
     Some(Cause::Killed { kill, node })

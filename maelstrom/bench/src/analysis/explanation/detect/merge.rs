@@ -32,7 +32,7 @@ const MESSAGES_PER_MISMATCH: usize = 10;
 
 /// Finds the first merge that left a node with a wrong sum. Returns `None` if no rule explains the run. Also returns
 /// `None` if several rules explain the run but disagree about the first wrong merge.
-pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
+pub(super) fn find_first_wrong_merge(records: &Records<'_>) -> Option<Merge> {
     let trace = CounterTrace::new(records);
     let mut merges: Vec<Merge> = Vec::new();
     for format in trace.candidate_formats() {

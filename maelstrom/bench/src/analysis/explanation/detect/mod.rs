@@ -52,7 +52,9 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
             .and_then(|first_example| first_example.symptoms.first()),
         Some(Symptom::WrongSum { .. })
     );
-    let merge = is_counter.then(|| merge::find(records)).flatten();
+    let merge = is_counter
+        .then(|| merge::find_first_wrong_merge(records))
+        .flatten();
 
     let mut causes = Vec::from_iter(merge.map(|merge| (Cause::WrongMerge(merge), 0)));
     for (example_index, example) in examples.iter().enumerate() {
@@ -94,7 +96,11 @@ fn run_detectors(
                 service::detect_stale_read(records, missed_write.second, None),
                 service::detect_lost_update(records, |overwrite| {
                     overwrite.involves_both(records, operations)
-                        || overwrite.removes_element(records, missed_write.first, missed_write.new)
+                        || overwrite.removes_element(
+                            records,
+                            missed_write.first,
+                            missed_write.expected_value,
+                        )
                 }),
             ]);
             causes.extend(

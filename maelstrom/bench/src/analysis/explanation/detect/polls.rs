@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use crate::edn::Value;
-use crate::explanation::anomaly::{LogView, keys};
+use crate::explanation::anomaly::{LogView, sent_keys};
 use crate::explanation::cause::{Cause, PollOrder, PollStart};
 use crate::explanation::records::Records;
 
@@ -29,16 +29,18 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
     let starts_in_proof = starts.iter().filter(|poll| proof.contains(&poll.operation));
     let single_poll_cause = starts_in_proof.rev().find_map(|start| {
         let poll = start.clone();
-        if poll.first < poll.requested {
+        if poll.first_returned < poll.requested {
             return Some(Cause::PollFromWrongOffset { poll });
         }
         // Find the send of a message that the poll skipped. `poll.first` is the first offset that the poll returned.
         let send = sends
             .iter()
-            .find(|send| (poll.requested..poll.first).contains(&send.offset_range().0))?;
+            .find(|send| (poll.requested..poll.first_returned).contains(&send.offset_range().0))?;
         let operation = records.history.get(poll.operation)?;
-        let (poll_invocation_index, node) =
-            (records.pair(operation).0.index, records.node(operation));
+        let (poll_invocation_index, node) = (
+            records.invocation_and_completion(operation).0.index,
+            records.node(operation),
+        );
         if send.operation.index > poll_invocation_index && records.node(send.operation) == node {
             return Some(Cause::PollOvertookSend {
                 poll,
@@ -76,7 +78,7 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
             operation: poll.operation.index,
             key: key.clone(),
             requested: request.get("offsets")?.get(key.as_str()?)?.as_i64()?,
-            first: poll.offset_range().0,
+            first_returned: poll.offset_range().0,
         })
     };
     views
@@ -89,7 +91,7 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
 /// Detects a bug in which every poll skips the message at the requested offset. The detector examines the polls of
 /// other keys as well as those of `key`.
 fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
-    let other_keys = keys(records).into_iter().filter(|other| *other != key);
+    let other_keys = sent_keys(records).into_iter().filter(|other| *other != key);
     // Consider a poll only if some message was sent at the offset that the poll requested.
     let polls_of_existing_offsets = |key: &Value| {
         let views = LogView::all_for_key(records, key);
@@ -112,7 +114,9 @@ fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option
         .map(|poll| (&poll.key, poll.requested))
         .collect();
     let always_skips = requested_offsets.len() >= MIN_SKIPPED_MESSAGES
-        && polls.iter().all(|poll| poll.first > poll.requested);
+        && polls
+            .iter()
+            .all(|poll| poll.first_returned > poll.requested);
     let poll = polls
         .first()
         .filter(|poll| always_skips && poll.key == *key)?;
@@ -156,7 +160,7 @@ fn detect_skipped_in_flight_send(
 ) -> Option<Cause> {
     let mut cause = None;
     for poll in polls {
-        let poll_invocation_index = records.pair(poll.operation).0.index;
+        let poll_invocation_index = records.invocation_and_completion(poll.operation).0.index;
         let skipped_sends = sends.iter().filter(|send| {
             poll.poll_spans_offset(send.offset_range().0)
                 && !poll.messages.contains(&send.messages[0])

@@ -7,7 +7,7 @@
 //!
 //! The input includes a table of all messages in the run. A *row* is the index of a message in that table.
 
-use super::handling::{last_hop, local_execution};
+use super::handling::{execution_on_last_node, local_execution};
 use crate::edn::Value;
 use crate::explanation::anomaly::MissedWrite;
 use crate::explanation::cause::{Cause, Execution, Row};
@@ -25,7 +25,7 @@ pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Ve
         detect_kill(records, operations),
         detect_no_messages(records, operations),
     ];
-    let write_execution = last_hop(records, missed_write.first);
+    let write_execution = execution_on_last_node(records, missed_write.first);
     let Some((write_execution, execution)) =
         write_execution.zip(local_execution(records, missed_write.second))
     else {
@@ -52,7 +52,7 @@ pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Ve
         causes.push(Some(Cause::LocalAnswer { execution }));
     } else if write_execution.arrived_at < execution.replied_at
         && execution.arrived_at < write_execution.replied_at
-        && missed_write.old.is_none()
+        && missed_write.seen_value.is_none()
     {
         causes.push(Some(Cause::Interleaved {
             node: execution.node,
@@ -68,8 +68,8 @@ pub(super) fn unpolled_message_causes(
     missed_write: MissedWrite<'_>,
 ) -> Vec<Option<Cause>> {
     let operations = [missed_write.first, missed_write.second];
-    let executions =
-        last_hop(records, missed_write.first).zip(local_execution(records, missed_write.second));
+    let executions = execution_on_last_node(records, missed_write.first)
+        .zip(local_execution(records, missed_write.second));
     let update_cause = executions.and_then(|(write_execution, execution)| {
         detect_update_in_transit(records, missed_write, &write_execution, &execution)
     });
@@ -121,11 +121,11 @@ pub(super) fn detect_kill(
             .filter(|node| *node == records.node(first))?
     } else {
         let node = local_execution(records, second)?.node;
-        (last_hop(records, first)?.node == node).then_some(node)?
+        (execution_on_last_node(records, first)?.node == node).then_some(node)?
     };
     let kill = records.last_kill(
         &node,
-        records.pair(first).0.time,
+        records.invocation_and_completion(first).0.time,
         records.ok_completion(second)?.time,
     )?;
     Some(Cause::Killed { kill, node })
@@ -151,7 +151,12 @@ fn detect_update_in_transit(
     write_execution: &Execution,
     execution: &Execution,
 ) -> Option<Cause> {
-    let MissedWrite { key, old, new, .. } = missed_write;
+    let MissedWrite {
+        key,
+        seen_value: old,
+        expected_value: new,
+        ..
+    } = missed_write;
     let table = records.table;
     let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
     let fields = ValueFields::learn(records.history, table, ValueKind::Entries, &entries)?;

@@ -113,7 +113,7 @@ fn find_cause_after_arrival(
         .max(received_at);
     let next_read = node_reads
         .iter()
-        .rfind(|set_read| records.pair(set_read.read).0.time > last_held_at);
+        .rfind(|set_read| records.invocation_and_completion(set_read.read).0.time > last_held_at);
     if let Some(kill) = records.last_kill(
         &node,
         last_held_at,
@@ -167,7 +167,7 @@ fn find_non_forwarding_neighbor(
         let is_adjacent = topology_neighbors
             .is_some_and(|topology_neighbors| topology_neighbors.contains(&(&*holder.node).into()));
         Some(Cause::NotForwarded {
-            is_only_in_topology: !has_exchanged_messages,
+            has_exchanged_no_messages: !has_exchanged_messages,
             path: spread
                 .path_to(neighbor)
                 .filter(|_| has_exchanged_messages || is_adjacent)?

@@ -66,7 +66,7 @@ pub(super) fn render_counted_twice(
     let table = draft.records.table;
     let ([from, to], amount_text) = (table.ends(&table.rows[first]), amount.to_string());
     if first == second {
-        let event = draft.add_delivery(
+        let event = draft.add_message_with_default_text(
             &table.rows[first],
             Tone::Wrong,
             &format!("{amount_text} twice"),
@@ -77,19 +77,24 @@ pub(super) fn render_counted_twice(
             "the network duplicated an addition of {amount} from {from}, and {to} counted both copies"
         );
     }
-    draft.add_delivery(
+    draft.add_message_with_default_text(
         &table.rows[first],
         Tone::Established,
         &amount_text,
         &amount_text,
     );
     let retry_label = format!("{amount_text} again");
-    draft.add_delivery(&table.rows[second], Tone::Wrong, &retry_label, &retry_label);
+    draft.add_message_with_default_text(
+        &table.rows[second],
+        Tone::Wrong,
+        &retry_label,
+        &retry_label,
+    );
     let reply = table.rows[first].answer.map(|row| &table.rows[row]);
     let Some(dropped_reply) = reply.filter(|reply| reply.received_us.is_none()) else {
         return format!("{from} sent an addition of {amount} twice, and {to} counted both copies");
     };
-    draft.add_delivery(dropped_reply, Tone::Wrong, "ack", "its acknowledgement");
+    draft.add_message_with_default_text(dropped_reply, Tone::Wrong, "ack", "its acknowledgement");
     draft.add_fault_that_dropped(dropped_reply);
     format!(
         "the acknowledgement of an addition of {amount} was dropped, {from} retried, and {to} counted both copies"
@@ -106,7 +111,7 @@ pub(super) fn render_dropped_additions(
 ) -> String {
     let table = draft.records.table;
     let (message, amount_text) = (&table.rows[message], amount.to_string());
-    draft.add_delivery(message, Tone::Wrong, &amount_text, &amount_text);
+    draft.add_message_with_default_text(message, Tone::Wrong, &amount_text, &amount_text);
     draft.add_fault_that_dropped(message);
     let [from, to] = table.ends(message);
     let text = format!(

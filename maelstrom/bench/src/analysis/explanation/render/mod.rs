@@ -127,10 +127,10 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             let tone = message
                 .received_us
                 .map_or(Tone::Wrong, |_| Tone::Established);
-            draft.add_delivery(
+            draft.add_message_with_default_text(
                 message,
                 tone,
-                &value.words(),
+                &value.to_prose(),
                 &describe_value_for_key(key, value),
             );
             let (reply_clause, [from, _]) =
@@ -155,10 +155,10 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             value,
         } => {
             let message = &table.rows[*message];
-            draft.add_delivery(
+            draft.add_message_with_default_text(
                 message,
                 Tone::Past,
-                &value.words(),
+                &value.to_prose(),
                 &describe_value_for_key(key, value),
             );
             let [from, to] = table.ends(message);
@@ -171,10 +171,10 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             messages,
         } => {
             for (row, element) in messages {
-                draft.add_delivery(
+                draft.add_message_with_default_text(
                     &table.rows[*row],
                     Tone::Past,
-                    &element.words(),
+                    &element.to_prose(),
                     &describe_value_for_key(key, element),
                 );
             }
@@ -220,13 +220,13 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
         Cause::SameIdSequence { prefix } => {
             format!(
                 "both nodes hand out the same sequence, which starts with {}",
-                list(prefix.iter().map(Value::words))
+                list(prefix.iter().map(Value::to_prose))
             )
         }
         Cause::DependsOnDroppedMessage { message } => {
             let message = &table.rows[*message];
             let (kind, [from, to]) = (&table.kinds[message.kind], table.ends(message));
-            draft.add_delivery(message, Tone::Wrong, kind, kind);
+            draft.add_message_with_default_text(message, Tone::Wrong, kind, kind);
             draft.add_fault_that_dropped(message);
             format!("{from} sent {kind} to {to}, and {}", table.fate(message))
         }
@@ -255,7 +255,7 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
 }
 
 fn describe_value_for_key(key: &Value, value: &Value) -> String {
-    format!("value {value} for key {}", key.words())
+    format!("value {value} for key {}", key.to_prose())
 }
 
 /// If the operation was forwarded between nodes, adds the last forwarding message to the draft.

@@ -17,7 +17,7 @@ pub(super) fn render_poll_start(draft: &mut Draft<'_>, poll: &PollStart) -> Stri
         PollStart {
             key,
             requested,
-            first: first_returned,
+            first_returned,
             ..
         },
     ) = (records.node(operation), poll);
@@ -25,7 +25,7 @@ pub(super) fn render_poll_start(draft: &mut Draft<'_>, poll: &PollStart) -> Stri
         let text = format!(
             "{} asked {node} for key {} from offset {requested}.",
             records.client(operation),
-            key.words()
+            key.to_prose()
         );
         let message = &records.table.rows[request_row];
         draft.add_event(

@@ -5,7 +5,7 @@ use crate::explanation::anomaly::{Anomaly, MissingElement};
 use crate::explanation::cause::{Cause, Row};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::{format_duration, to_history_time};
-use crate::explanation::spread::failed_attempts;
+use crate::explanation::spread::describe_undelivered;
 use crate::explanation::{Record, Shape, Tone};
 
 /// The maximum number of messages to show for one path. If a path is longer, only its last messages are shown.
@@ -74,7 +74,7 @@ pub(super) fn render(
                 &node,
                 to_history_time(message.received_us.unwrap_or_default()),
             );
-            draft.add_delivery(message, Tone::Wrong, &format!("no {value}"), &set);
+            draft.add_message_with_default_text(message, Tone::Wrong, &format!("no {value}"), &set);
             let [from, _] = table.ends(message);
             (
                 "lost",
@@ -142,11 +142,11 @@ pub(super) fn render(
                     sender,
                 );
             }
-            ("never got", failed_attempts(table, attempts))
+            ("never got", describe_undelivered(table, attempts))
         }
         Cause::NeverSent => {
             add_path(draft, &[]);
-            ("never got", failed_attempts(table, &[]))
+            ("never got", describe_undelivered(table, &[]))
         }
         _ => return None,
     };
@@ -177,7 +177,7 @@ fn add_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usiz
             Some(_) => [Tone::Established; 2],
             None => [Tone::Wrong, Tone::Missing],
         };
-        let event = draft.add_delivery(message, tone, value, value);
+        let event = draft.add_message_with_default_text(message, tone, value, value);
         mark_membership(draft, event, table.ends(message)[1], receiver_tone, value);
         last_event = Some(event);
     }

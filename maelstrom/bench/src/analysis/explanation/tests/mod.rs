@@ -197,8 +197,12 @@ fn explanation_without_a_message_log_uses_only_the_history() {
 #[test]
 fn explanation_refers_to_clients_if_nodes_are_unknown() {
     let texts = |workload: &dyn Workload, history: &str| {
-        let explanation =
-            explain_with_settings(&Settings::of_history(workload), workload, history, &[]);
+        let explanation = explain_with_settings(
+            &Settings::with_unknown_nodes(workload),
+            workload,
+            history,
+            &[],
+        );
         let events: Vec<String> = explanation
             .events
             .iter()

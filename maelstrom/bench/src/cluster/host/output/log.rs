@@ -72,7 +72,7 @@ impl NodeLog {
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
         let is_worth_showing =
-            |line: &&String| StateUpdate::in_log_line(line).is_none() && !is_message_echo(line);
+            |line: &&String| StateUpdate::parse_log_line(line).is_none() && !is_message_echo(line);
         append_recent_lines(
             &mut self.recent_lines,
             lines.iter().filter(is_worth_showing),

@@ -135,7 +135,7 @@ impl Process {
     }
 
     /// Returns the number of buffered input bytes that have not been written to the pipe yet.
-    pub(super) fn unread_bytes(&self) -> usize {
+    pub(super) fn backlog_bytes(&self) -> usize {
         self.input_buffer.len() - self.written_bytes
     }
 
@@ -153,7 +153,7 @@ impl Process {
         if self.written_bytes == self.input_buffer.len() {
             self.input_buffer.clear();
             self.written_bytes = 0;
-        } else if self.written_bytes > self.unread_bytes().max(1 << 20) {
+        } else if self.written_bytes > self.backlog_bytes().max(1 << 20) {
             // Compact only when most of the buffer has been written, to avoid moving a long backlog repeatedly.
             self.input_buffer.drain(..self.written_bytes);
             self.written_bytes = 0;

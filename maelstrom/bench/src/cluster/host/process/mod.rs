@@ -192,13 +192,13 @@ impl ProcessHost {
         self.backlog_bytes = 0;
         for process in processes {
             process.flush();
-            self.backlog_bytes += process.unread_bytes();
+            self.backlog_bytes += process.backlog_bytes();
         }
     }
 
     /// Returns an error if the backlog has exceeded its limit.
     fn check_backlog(&self) -> Result<()> {
-        let backlog_bytes_of = |node: &&Node| node.process.as_ref().map(Process::unread_bytes);
+        let backlog_bytes_of = |node: &&Node| node.process.as_ref().map(Process::backlog_bytes);
         if self.is_overloaded
             && let Some(slowest_reader) = self.nodes.iter().max_by_key(backlog_bytes_of)
         {

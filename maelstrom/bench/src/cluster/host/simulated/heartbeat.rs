@@ -55,7 +55,7 @@ static HOSTS: Mutex<Vec<WatchedHost>> = Mutex::new(Vec::new());
 
 impl Heartbeat {
     /// Creates a host's heartbeat and registers it with the watchdog.
-    pub(super) fn watch(seed: Seed, names: &[String]) -> Arc<Heartbeat> {
+    pub(super) fn register(seed: Seed, names: &[String]) -> Arc<Heartbeat> {
         static START_WATCHDOG: Once = Once::new();
         START_WATCHDOG.call_once(|| {
             let builder = std::thread::Builder::new().name("eddy watcher".to_owned());

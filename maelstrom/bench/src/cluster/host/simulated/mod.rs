@@ -136,7 +136,7 @@ impl SimulatedHost {
             runtime,
             idle_detector,
             spin_detector: Rc::default(),
-            heartbeat: Heartbeat::watch(seed, names),
+            heartbeat: Heartbeat::register(seed, names),
             panic: Rc::default(),
             factory,
             seed: seed.derive("nodes"),

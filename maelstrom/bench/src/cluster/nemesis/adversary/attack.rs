@@ -55,7 +55,7 @@ pub(crate) struct Request {
     /// True for a write of a new value, and false for a read.
     pub is_write: bool,
     /// Whether the node is isolated, in which case no reply is expected.
-    pub is_isolated: bool,
+    pub is_node_isolated: bool,
     /// The move that caused the request.
     pub cause: MoveId,
 }
@@ -119,7 +119,7 @@ pub(crate) struct Attack {
     /// The node that most recently took over as leader in this round.
     new_leader: Option<usize>,
     /// The links that the round cuts.
-    blocked: Blocked,
+    blocked_links: Blocked,
     partition: Option<FaultId>,
     loss: Option<Loss>,
     probes: clients::ProbeState,
@@ -156,7 +156,7 @@ impl Attack {
             last_broadcaster: None,
             candidate: None,
             new_leader: None,
-            blocked: Blocked::new(),
+            blocked_links: Blocked::new(),
             partition: None,
             loss: None,
             probes: clients::ProbeState::default(),
@@ -197,7 +197,7 @@ impl Attack {
         match observation {
             Observation::Candidacy => {
                 self.candidate = Some(from);
-                self.advance_stall();
+                self.update_stall_on_election();
             }
             // Ignore a repeated takeover by the same node. When a leader replies to several late messages, the replies
             // can look like a new election.
@@ -284,7 +284,7 @@ impl Attack {
         self.awaits_end_condition = true;
         self.candidate = None;
         self.new_leader = None;
-        self.choose_victims(cx);
+        self.choose_isolated_nodes(cx);
         self.send_burst(cx);
         self.round_start = self.now;
         self.apply_cut(cx);

@@ -96,7 +96,7 @@ pub struct Moves {
     /// For each move that has been made, the time at which it first happened.
     pub(crate) first_move_times: BTreeMap<MoveId, Duration>,
     /// The move that caused each client operation. The key is the history index of the operation's invocation.
-    pub(crate) operations: BTreeMap<usize, MoveId>,
+    pub(crate) moves_by_invocation: BTreeMap<usize, MoveId>,
 }
 
 impl Moves {

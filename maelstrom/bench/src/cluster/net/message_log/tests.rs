@@ -125,7 +125,7 @@ fn full_log_omits_new_messages_but_records_delivery_of_old_messages() {
         net.send_for(None, Duration::ZERO, a, b, "{}".into());
     }
     while net.next_delivery(Duration::from_secs(1)).is_some() {}
-    assert_eq!(net.journal().omitted_from_log(), 2);
+    assert_eq!(net.journal().omitted_message_count(), 2);
     assert_eq!(net.journal().servers.received, 3);
     drop(net);
     let text = std::fs::read_to_string(file.path()).unwrap();

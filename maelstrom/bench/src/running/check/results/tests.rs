@@ -8,14 +8,14 @@ use eddy_judge::notation::{history, value};
 const ECHO_HISTORY: &str = "0 invoke echo 1\n0 ok echo {:echo 1}";
 
 fn check_text(text: &str, workload: impl Workload) -> Results {
-    let settings = Settings::of_history(&workload);
+    let settings = Settings::with_unknown_nodes(&workload);
     super::check(&history(text), &workload, &settings, None)
 }
 
 #[test]
 fn results_include_every_checker() {
     let net = value("{:valid? true, :all {:msg-count 2}}");
-    let settings = Settings::of_history(&Echo);
+    let settings = Settings::with_unknown_nodes(&Echo);
     let mut results = super::check(&history(ECHO_HISTORY), &Echo, &settings, Some(net.clone()));
     results.attach("timeline", value("{:valid? true}"));
     assert_eq!(results.attached("net"), Some(&net));
@@ -112,7 +112,7 @@ fn checker_error_makes_the_verdict_unknown_only_if_it_is_fatal() {
 #[test]
 fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
     let check_interrupted = |text: &str, workload: &dyn Workload| {
-        let settings = Settings::of_history(workload);
+        let settings = Settings::with_unknown_nodes(workload);
         let mut results = super::check(&history(text), workload, &settings, None);
         results.interrupt(Duration::from_millis(1_500));
         results

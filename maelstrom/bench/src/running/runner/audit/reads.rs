@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::txn::{MicroOp, micro_ops, read_values};
+use super::txn::{MicroOp, micro_ops, values_in_read};
 use super::{Finding, WarningKind, format_seconds, short_excerpt};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
@@ -100,7 +100,7 @@ impl<'a> ReadCheck<'a> {
                 own_writes.insert(key, value);
                 continue;
             }
-            let values = read_values(value);
+            let values = values_in_read(value);
             let writer_of = |value: &'a Value| writers.get(&(key, normalize(value))).copied();
             if let Some(unwritten_value) = values.iter().find(|value| writer_of(value).is_none()) {
                 self.report(WarningKind::UnwrittenValue, txn, || {

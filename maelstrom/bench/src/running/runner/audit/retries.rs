@@ -152,7 +152,7 @@ impl RetryCheck {
             // Ignore retries if the receiver was paused. The network delivers them, but the receiver cannot reply.
             let was_receiver_paused = run.faults.iter().any(|fault| {
                 fault.name == "pause"
-                    && fault.hits(&nodes[link[1]])
+                    && fault.affects(&nodes[link[1]])
                     && fault.to >= deliveries.last_at
             });
             if deliveries.is_still_repeating_at(run.ended_at)

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::txn::{micro_ops, read_values};
+use super::txn::{micro_ops, values_in_read};
 use super::{Finding, WarningKind, format_seconds, short_excerpt};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -144,7 +144,9 @@ impl SideChannelCheck {
             }),
             (DataModel::Transactions, _) => micro_ops(op)
                 .filter(|micro_op| micro_op.is_read)
-                .find_map(|read| self.find_leaked_value(read.key, read_values(read.value), past)),
+                .find_map(|read| {
+                    self.find_leaked_value(read.key, values_in_read(read.value), past)
+                }),
             _ => None,
         };
         if let Some((value_description, write)) = leak {
@@ -172,9 +174,9 @@ impl SideChannelCheck {
             .into_iter()
             .filter_map(|value| Some((value, writers_by_value.get(value)?)))
             .find(|(_, writers)| !writers.iter().any(|&writer| past.includes(writer)))?;
-        let mut description = format!("value {}", short_excerpt(&value.words()));
+        let mut description = format!("value {}", short_excerpt(&value.to_prose()));
         if !key.is_nil() {
-            description += &format!(" of key {}", short_excerpt(&key.words()));
+            description += &format!(" of key {}", short_excerpt(&key.to_prose()));
         }
         Some((description, writers[0]))
     }

@@ -24,7 +24,7 @@ pub fn micro_ops(transaction: &Operation) -> impl Iterator<Item = MicroOp<'_>> +
 
 /// Converts the result of a read to a slice. The slice holds the elements of a list, or the single value of a register.
 /// It is empty if the result is `nil`.
-pub(super) fn read_values(value: &Value) -> &[Value] {
+pub(super) fn values_in_read(value: &Value) -> &[Value] {
     match value {
         Value::Nil => &[],
         _ => value.as_seq().unwrap_or(std::slice::from_ref(value)),

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use super::txn::{micro_ops, read_values};
+use super::txn::{micro_ops, values_in_read};
 use super::{CompletedRun, Finding, WarningKind, format_seconds};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
@@ -45,8 +45,8 @@ impl MissedReads {
             self.first_example = format!(
                 "{} acknowledged the write of value {} to key {} at {}, and a read on {reader} at {} did not see it",
                 write.node,
-                write.value.words(),
-                key.words(),
+                write.value.to_prose(),
+                key.to_prose(),
                 format_seconds(write.acknowledged_at),
                 format_seconds(read_at)
             );
@@ -138,7 +138,7 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary>
             if written_keys.contains(read.key) {
                 continue;
             }
-            let values = read_values(read.value);
+            let values = values_in_read(read.value);
             summary.saw_any_write |= !values.is_empty();
             summary.saw_remote_write = summary.saw_remote_write
                 || values.iter().any(|value| {

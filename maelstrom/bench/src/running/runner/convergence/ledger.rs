@@ -119,10 +119,10 @@ impl Ledger {
             (DataKind::Set(_), "add" | "broadcast", _) => {
                 Vec::from_iter(without_offset(Some(0), &operation.value))
             }
-            (DataKind::Keys, "write", Some([key, value])) => {
+            (DataKind::LinKvRegisters, "write", Some([key, value])) => {
                 Vec::from_iter(without_offset(key.as_int(), value))
             }
-            (DataKind::Lists | DataKind::Registers, "txn", _) => micro_ops(operation)
+            (DataKind::Lists | DataKind::TxnRegisters, "txn", _) => micro_ops(operation)
                 .filter(|micro_op| !micro_op.is_read)
                 .filter_map(|micro_op| without_offset(micro_op.key.as_int(), micro_op.value))
                 .collect(),
@@ -187,7 +187,7 @@ impl Ledger {
                 .iter()
                 .map(|(key, writes)| log_query(*key, writes))
                 .collect(),
-            DataKind::Keys => recent_keys(MAX_LIN_KV_KEYS)
+            DataKind::LinKvRegisters => recent_keys(MAX_LIN_KV_KEYS)
                 .iter()
                 .map(|(key, writes)| {
                     // Use only the last acknowledged write, because it overwrote the earlier values. A compare-and-set
@@ -202,7 +202,7 @@ impl Ledger {
                 .chunks(LISTS_PER_REQUEST)
                 .map(|keys| values_query(ReadKind::Lists, keys))
                 .collect(),
-            DataKind::Registers => {
+            DataKind::TxnRegisters => {
                 let sampled_keys: Vec<(i64, Vec<Write>)> = keys
                     .iter()
                     .step_by(keys.len().div_ceil(MAX_REGISTERS).max(1))

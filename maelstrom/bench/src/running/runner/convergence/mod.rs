@@ -172,7 +172,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let is_real_time = run.host.is_real_time();
         // A register write that was never read during the run may be either late or lost. In a simulated run, the check
         // can find out which.
-        let may_find_late_writes = data_kind == DataKind::Registers && !is_real_time;
+        let may_find_late_writes = data_kind == DataKind::TxnRegisters && !is_real_time;
         let allows_check = |kind: WarningKind| match kind {
             WarningKind::UnreadableWrites => may_find_late_writes,
             // This warning means that the nodes communicate outside the network, for example through a file. That is a
@@ -216,7 +216,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let mut ledger = Ledger::new(data_kind, history, |op| node_of(settings, op));
         // No challenge requires the writes of transactions (to lists or registers) to survive when a node is killed, so
         // do not expect to read them back.
-        if outcome.kills > 0 && matches!(data_kind, DataKind::Lists | DataKind::Registers) {
+        if outcome.kills > 0 && matches!(data_kind, DataKind::Lists | DataKind::TxnRegisters) {
             ledger.clear_writes();
         }
         let mut check = ConvergenceCheck {
@@ -299,7 +299,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let last_event = last_success.map(|op| op.time).max(self.last_fault_end);
         let final_wait_start = self
             .run
-            .final_wait_start
+            .recovery_wait_started_at
             .filter(|_| self.data_kind.has_final_reads());
         let phase = RecoveryPhase::new(final_wait_start.or(last_event).unwrap_or_default(), when);
 
@@ -316,7 +316,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&phase, queries).await;
                 }
-                let wait_outcome @ WaitOutcome::Failed(..) = self.await_values(queries).await?
+                let wait_outcome @ WaitOutcome::Failed(..) =
+                    self.await_complete_answers(queries).await?
                 else {
                     bail!(redundant_check);
                 };
@@ -335,7 +336,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
 
     /// Passes the run's final reads to the queries, so that the check does not have to read the same values again.
     fn observe_final_reads(&self, queries: &mut [Box<dyn Query>]) {
-        let start = self.run.final_wait_start.unwrap_or_default();
+        let start = self.run.recovery_wait_started_at.unwrap_or_default();
         let reads = self.history.clients();
         for read in reads.filter(|op| op.kind == Kind::Ok && op.time >= start) {
             if let Some(node) = self.node_of(read) {
@@ -361,7 +362,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
     /// replication had finished. Second, the nodes sent messages to serve the reads. For example, they may have read
     /// from Maelstrom's `seq-kv` service, which can return stale values.
     fn has_stale_reads(&self, outcome: &Outcome) -> bool {
-        let Some(started_at) = self.run.final_wait_start else {
+        let Some(started_at) = self.run.recovery_wait_started_at else {
             return false;
         };
         let (traffic_counts, final_read_second) = (
@@ -383,7 +384,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         phase: &RecoveryPhase,
         queries: Vec<Box<dyn Query>>,
     ) -> Result<()> {
-        let wait_outcome = self.await_values(queries).await?;
+        let wait_outcome = self.await_complete_answers(queries).await?;
         let text = match wait_outcome {
             WaitOutcome::Succeeded(timing) => {
                 let time = timing.at + timing.duration - phase.started_at;
@@ -436,7 +437,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
             }
             _ => true,
         };
-        let read_outcome = self.await_values(queries).await?;
+        let read_outcome = self.await_complete_answers(queries).await?;
         if is_informative(&read_outcome) && !self.record_wait_outcome(phase, read_outcome) {
             return Ok(());
         }
@@ -468,7 +469,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         }
         // Record the outcome only if the wait failed. The time that a new write takes to propagate is latency, not
         // recovery time.
-        let propagation_outcome = self.await_values(queries).await?;
+        let propagation_outcome = self.await_complete_answers(queries).await?;
         if !matches!(propagation_outcome, WaitOutcome::Succeeded(_)) {
             let when = format!("after new writes, made {}", phase.when);
             self.record_wait_outcome(

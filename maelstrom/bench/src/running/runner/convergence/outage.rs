@@ -214,7 +214,8 @@ impl ConvergenceCheck<'_, '_> {
         // Write on both sides of the partition. If a side accepts the write, it then has a value that the other side
         // lacks.
         let mut wait = self.begin_wait(self.stall_timeout);
-        self.write_on(&self.nodes.clone(), &mut wait).await?;
+        self.write_to_new_key(&self.nodes.clone(), &mut wait)
+            .await?;
         self.run.idle_until(started_at + partition_duration).await?;
         drop(cut);
         let now = self.run.now();
@@ -271,7 +272,7 @@ impl ConvergenceCheck<'_, '_> {
                 .begin_wait(self.stall_timeout)
                 .with_timeout(LAG_WRITE_INTERVAL);
             let next_write_at = self.run.now() + LAG_WRITE_INTERVAL;
-            self.write_on(&[0], &mut wait).await?;
+            self.write_to_new_key(&[0], &mut wait).await?;
             self.run.idle_until(next_write_at).await?;
         }
         self.run

@@ -82,7 +82,7 @@ impl QueryState {
 
 impl ConvergenceCheck<'_, '_> {
     /// Repeats the queries until every node has answered them completely. This method sends no writes.
-    pub(super) async fn await_values(
+    pub(super) async fn await_complete_answers(
         &mut self,
         queries: Vec<Box<dyn Query>>,
     ) -> Result<WaitOutcome> {
@@ -125,7 +125,7 @@ impl ConvergenceCheck<'_, '_> {
                 return Ok(WaitOutcome::Unfinished);
             }
             is_first_round = false;
-            self.pause(&wait).await?;
+            self.pause_between_rounds(&wait).await?;
         }
     }
 

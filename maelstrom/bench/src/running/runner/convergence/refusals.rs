@@ -128,7 +128,7 @@ impl<'h> ConvergenceCheck<'h, '_> {
     /// Returns the node, the invocation and the completion of each request in the main phase of the run. Skips the
     /// operations in `NEVER_OK`, such as `crash`, which by design never succeed.
     pub(super) fn requests(&self) -> impl Iterator<Item = (usize, &'h Operation, &'h Operation)> {
-        let end = self.run.final_wait_start.unwrap_or(Duration::MAX);
+        let end = self.run.recovery_wait_started_at.unwrap_or(Duration::MAX);
         self.history
             .pairs()
             .filter_map(move |(invocation, completion)| {
@@ -210,17 +210,17 @@ impl<'h> ConvergenceCheck<'h, '_> {
             let mut wait = self
                 .begin_wait(self.stall_timeout)
                 .with_timeout(RECOVERY_PERIOD);
-            // `write_on` writes the same key on every node of a group. If nodes may redirect, put all nodes in one
-            // group, so that one of the writes reaches the key's owner.
+            // `write_to_new_key` writes the same key on every node of a group. If nodes may redirect, put all nodes in
+            // one group, so that one of the writes reaches the key's owner.
             let group_size = if self.data_kind.allows_redirects() {
                 nodes.len()
             } else {
                 1
             };
             for group in nodes.chunks(group_size) {
-                let round = self.write_on(group, &mut wait).await?;
+                let round = self.write_to_new_key(group, &mut wait).await?;
                 for node in group {
-                    tally.add(*node, "write", round.served.contains(node));
+                    tally.add(*node, "write", round.accepting_nodes.contains(node));
                 }
             }
             if matches!(self.data_kind, DataKind::Set(_) | DataKind::Counter) {

@@ -10,11 +10,11 @@ pub(super) enum DataKind {
     /// The logs of the `kafka` workload.
     Logs,
     /// The registers of the `lin-kv` workload.
-    Keys,
+    LinKvRegisters,
     /// The lists of the `txn-list-append` workload.
     Lists,
     /// The registers of the `txn-rw-register` workload.
-    Registers,
+    TxnRegisters,
     /// Unique IDs, which cannot be read back.
     Ids,
     /// The state of the `orders` or `leader-election` workload. These workloads read their own state at the end of the
@@ -31,9 +31,9 @@ impl DataKind {
             "g-set" => DataKind::Set("value"),
             "g-counter" | "pn-counter" => DataKind::Counter,
             "kafka" => DataKind::Logs,
-            "lin-kv" => DataKind::Keys,
+            "lin-kv" => DataKind::LinKvRegisters,
             "txn-list-append" => DataKind::Lists,
-            "txn-rw-register" => DataKind::Registers,
+            "txn-rw-register" => DataKind::TxnRegisters,
             "unique-ids" => DataKind::Ids,
             "orders" | "leader-election" => DataKind::AvailabilityOnly,
             _ => return None,
@@ -48,7 +48,10 @@ impl DataKind {
 
     /// Returns whether concurrent reads can abort each other, as happens with transactions and Paxos rounds.
     pub fn has_conflicting_reads(self) -> bool {
-        matches!(self, DataKind::Keys | DataKind::Lists | DataKind::Registers)
+        matches!(
+            self,
+            DataKind::LinKvRegisters | DataKind::Lists | DataKind::TxnRegisters
+        )
     }
 
     /// Returns whether the workload itself reads all data at the end of the run. If it does, the run's verdict already

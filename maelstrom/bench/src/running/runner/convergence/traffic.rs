@@ -87,7 +87,7 @@ impl ConvergenceCheck<'_, '_> {
     /// check must add an idle period, which makes the run longer. It does so only if the run is being extended anyway,
     /// to test recovery from outages.
     pub(super) async fn check_traffic(&mut self) -> Result<()> {
-        let first_second = match self.run.final_wait_start {
+        let first_second = match self.run.recovery_wait_started_at {
             Some(started_at) => started_at.as_secs() + 1,
             None if self.run.plan.outages.is_empty() => return Ok(()),
             None => self.idle_for_windows(SHORT_WINDOW_SECS).await?,

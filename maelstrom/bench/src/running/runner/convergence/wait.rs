@@ -237,7 +237,7 @@ impl ConvergenceCheck<'_, '_> {
     }
 
     /// Pauses before the next round of requests, and lowers the latency if there has been no progress for a long time.
-    pub(super) async fn pause(&mut self, wait: &Wait) -> Result<()> {
+    pub(super) async fn pause_between_rounds(&mut self, wait: &Wait) -> Result<()> {
         let now = self.run.now();
         let stall_time = now - wait.last_progress_at;
         if stall_time >= LOWER_LATENCY_AFTER.min(self.stall_timeout / 2)

@@ -28,7 +28,7 @@ const OFFSETS_PER_REQUEST: usize = 20;
 /// The outcome of one round of writes.
 pub(super) struct WriteRound {
     /// The nodes that accepted the write.
-    pub served: Vec<usize>,
+    pub accepting_nodes: Vec<usize>,
     pub failed: Vec<RequestResult>,
     /// The latency of the slowest write.
     duration: Duration,
@@ -53,9 +53,9 @@ impl ConvergenceCheck<'_, '_> {
             targets.retain(|node| {
                 self.data_kind.allows_redirects() || !accepting_nodes.contains(node)
             });
-            let mut round = self.write_on(&targets, &mut wait).await?;
+            let mut round = self.write_to_new_key(&targets, &mut wait).await?;
             let now = self.run.now();
-            for node in &round.served {
+            for node in &round.accepting_nodes {
                 if accepting_nodes.insert(*node) {
                     wait.record_progress(now);
                 }
@@ -65,7 +65,7 @@ impl ConvergenceCheck<'_, '_> {
                 duration: round.duration,
                 is_first_round,
             };
-            self.all_nodes_accept_writes |= round.served.len() == self.nodes.len();
+            self.all_nodes_accept_writes |= round.accepting_nodes.len() == self.nodes.len();
             round
                 .failed
                 .retain(|result| !accepting_nodes.contains(&result.node));
@@ -91,7 +91,7 @@ impl ConvergenceCheck<'_, '_> {
                 return Ok(WaitOutcome::Unfinished);
             }
             is_first_round = false;
-            self.pause(&wait).await?;
+            self.pause_between_rounds(&wait).await?;
         }
     }
 
@@ -99,7 +99,7 @@ impl ConvergenceCheck<'_, '_> {
     /// several nodes accepted it, `all_nodes_accept_writes` must also be false: a program that has ever accepted writes
     /// on all nodes at once does not use redirects.
     fn may_be_redirects(&self, round: &WriteRound) -> bool {
-        let is_plausible = match round.served.len() {
+        let is_plausible = match round.accepting_nodes.len() {
             0 => false,
             1 => true,
             _ => !self.all_nodes_accept_writes,
@@ -111,7 +111,7 @@ impl ConvergenceCheck<'_, '_> {
 
     /// Performs one round: picks a new key, and asks each of `nodes` to write a new value to that key. In workloads
     /// that allow redirects, concurrent writes can conflict, so the writes are sent one at a time.
-    pub(super) async fn write_on(
+    pub(super) async fn write_to_new_key(
         &mut self,
         nodes: &[usize],
         wait: &mut Wait,
@@ -137,7 +137,7 @@ impl ConvergenceCheck<'_, '_> {
             .send_requests(wait, requests, self.data_kind.allows_redirects())
             .await?;
         let mut round = WriteRound {
-            served: Vec::new(),
+            accepting_nodes: Vec::new(),
             failed: Vec::new(),
             duration: results
                 .iter()
@@ -159,7 +159,7 @@ impl ConvergenceCheck<'_, '_> {
             // The ledger tracks all writes, so that they can be read back later.
             self.ledger.record_operation(result.node, &operation);
             if kind == Kind::Ok && workload.shows_progress(&operation) {
-                round.served.push(result.node);
+                round.accepting_nodes.push(result.node);
             } else {
                 round.failed.push(result);
             }

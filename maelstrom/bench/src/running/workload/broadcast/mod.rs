@@ -4,7 +4,7 @@ mod topology;
 
 use serde_json::{Value as Json, json};
 
-use super::calls::{Call, CallTable, set_phases, set_probe};
+use super::calls::{Call, CallTable, phases_for_set_workload, probe_for_set_workload};
 use super::{Client, OptionSpec, Phases, RequestSpec, Rules, Scale, SetUp, Settings, Workload};
 use crate::check::{Analysis, set_full};
 use crate::generator::{Access, Invocation};
@@ -65,7 +65,7 @@ impl Workload for Broadcast {
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         // Some nemeses send their own reads and writes, called probes. In this workload, a write is a `broadcast`.
-        vec![set_probe(access, "broadcast")]
+        vec![probe_for_set_workload(access, "broadcast")]
     }
 
     fn scale(&self) -> Scale {
@@ -78,7 +78,7 @@ impl Workload for Broadcast {
 
     fn phases(&self, settings: &Settings) -> Phases {
         // A broadcast cluster behaves like a grow-only set whose add operation is named `broadcast`.
-        set_phases(settings, "broadcast")
+        phases_for_set_workload(settings, "broadcast")
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {

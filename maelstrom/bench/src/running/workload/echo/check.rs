@@ -84,7 +84,7 @@ impl Analysis for EchoAnalysis {
                 completion,
             } = mismatch;
             let outcome = match (&completion.kind, &completion.error) {
-                (Kind::Fail, Some(error)) => format!("was refused with {}", error.words()),
+                (Kind::Fail, Some(error)) => format!("was refused with {}", error.to_prose()),
                 (Kind::Fail, None) => "was refused".to_owned(),
                 _ => format!("came back as {received}"),
             };

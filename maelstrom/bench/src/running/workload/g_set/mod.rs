@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use super::calls::{Call, CallTable, set_phases, set_probe};
+use super::calls::{Call, CallTable, phases_for_set_workload, probe_for_set_workload};
 use super::{Client, Phases, RequestSpec, Rules, Scale, Settings, Workload};
 use crate::check::{Analysis, set_full};
 use crate::generator::{Access, Invocation};
@@ -50,7 +50,7 @@ impl Workload for GSet {
     /// Converts a generic read or write into a `read` or an `add`. The adversary, a nemesis that sends its own
     /// requests, uses these operations to probe the nodes.
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
-        vec![set_probe(access, "add")]
+        vec![probe_for_set_workload(access, "add")]
     }
 
     fn scale(&self) -> Scale {
@@ -63,7 +63,7 @@ impl Workload for GSet {
     /// In the final phase, each client thread reads the set once. Each of these reads must return every element, so
     /// Eddy marks them as final reads for the checker. Maelstrom does not mark them.
     fn phases(&self, settings: &Settings) -> Phases {
-        set_phases(settings, "add")
+        phases_for_set_workload(settings, "add")
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {

@@ -96,7 +96,7 @@ impl Workload for Jobs {
                 5,
                 "Duration of one unit of work, in milliseconds",
             )
-            .up_to(MILLISECONDS),
+            .with_limit(MILLISECONDS),
         ]
     }
 

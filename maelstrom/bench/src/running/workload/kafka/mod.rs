@@ -59,13 +59,13 @@ impl Workload for Kafka {
 
     fn options(&self) -> Vec<OptionSpec> {
         vec![
-            OptionSpec::count("key-count", 10, "Number of keys in use at a time").up_to(KEYS),
+            OptionSpec::count("key-count", 10, "Number of keys in use at a time").with_limit(KEYS),
             OptionSpec::count(
                 "max-writes-per-key",
                 16,
                 "Number of writes after which a key is replaced",
             )
-            .up_to(WRITES_PER_KEY),
+            .with_limit(WRITES_PER_KEY),
         ]
     }
 

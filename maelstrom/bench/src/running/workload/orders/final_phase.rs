@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::generator::{OrderIds, with_target_node};
-use super::{READ_FUNCTIONS, map_invocation, product_name};
+use super::{READ_FUNCTIONS, invocation_with_fields, product_name};
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation, Process};
 use crate::workload::Settings;
@@ -39,7 +39,7 @@ impl FinalReads {
         let final_read = |f: &'static str, key: &'static str, name: String| {
             let attempt_number = 1;
             (
-                map_invocation(f, [(key, name.into())]).with("final?", true),
+                invocation_with_fields(f, [(key, name.into())]).with("final?", true),
                 attempt_number,
             )
         };

@@ -9,7 +9,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_distr::{Distribution, Zipf};
 
-use super::{map_invocation, product_name};
+use super::{invocation_with_fields, product_name};
 use crate::edn::Value;
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation};
@@ -144,7 +144,8 @@ impl TrafficGenerator {
             .into_iter()
             .map(|(product, quantity)| Value::Vector([product.into(), quantity.into()].into()));
         let fields = [("order", id.into()), ("lines", Value::vector(lines))];
-        self.queued_ops.push_back(map_invocation("order", fields));
+        self.queued_ops
+            .push_back(invocation_with_fields("order", fields));
         self.queued_ops
             .pop_front()
             .expect("the order was just added")
@@ -190,7 +191,7 @@ impl TrafficGenerator {
             ),
             ("amount", rng.random_range(1..=100u64).into()),
         ];
-        map_invocation("pay", fields)
+        invocation_with_fields("pay", fields)
     }
 
     /// Returns a restock of 30 to 60 units. On average, there are eleven orders per restock, and an order line requests
@@ -205,16 +206,20 @@ impl TrafficGenerator {
             ("product", product.into()),
             ("quantity", rng.random_range(30..=60u64).into()),
         ];
-        map_invocation("restock", fields)
+        invocation_with_fields("restock", fields)
     }
 
     fn sample_read(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         let order_ids = self.order_ids.borrow();
         let recent_ids = &order_ids[order_ids.len().saturating_sub(MAX_RECENT_ORDERS)..];
         match (rng.random_range(0..4), recent_ids.choose(rng)) {
-            (0 | 1, Some(order)) => map_invocation("status", [("order", order.as_str().into())]),
-            (3, _) => map_invocation("statistics", [("product", self.sample_product(rng).into())]),
-            _ => map_invocation("stock", [("product", self.sample_product(rng).into())]),
+            (0 | 1, Some(order)) => {
+                invocation_with_fields("status", [("order", order.as_str().into())])
+            }
+            (3, _) => {
+                invocation_with_fields("statistics", [("product", self.sample_product(rng).into())])
+            }
+            _ => invocation_with_fields("stock", [("product", self.sample_product(rng).into())]),
         }
     }
 }

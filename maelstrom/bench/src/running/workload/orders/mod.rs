@@ -67,8 +67,9 @@ impl Workload for Orders {
                 10,
                 "Number of products, chosen with a Zipf distribution",
             )
-            .up_to(PRODUCTS),
-            OptionSpec::count("max-lines", 3, "Maximum number of lines per order").up_to(STEPS),
+            .with_limit(PRODUCTS),
+            OptionSpec::count("max-lines", 3, "Maximum number of lines per order")
+                .with_limit(STEPS),
         ]
     }
 
@@ -121,7 +122,7 @@ impl Workload for Orders {
 }
 
 /// Returns an invocation whose value is a map of `fields`.
-fn map_invocation<'a>(
+fn invocation_with_fields<'a>(
     f: &'static str,
     fields: impl IntoIterator<Item = (&'a str, Value)>,
 ) -> Invocation {

@@ -1,7 +1,7 @@
 //! Translates the adversary's writes and reads into operations of the orders workload. The adversary is a nemesis that
 //! sends its own requests in addition to injecting faults.
 
-use super::{map_invocation, product_name};
+use super::{invocation_with_fields, product_name};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation};
 use crate::workload::Settings;
@@ -26,8 +26,8 @@ pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec
     let product_of = |key: u64| Value::from(product_name(key % product_count));
     let node = ("node", Value::from(node));
     let operation = match access {
-        Access::Read(key) => map_invocation("stock", [("product", product_of(key)), node]),
-        Access::Write(key, id) if id % WRITES_PER_RESTOCK == 1 => map_invocation(
+        Access::Read(key) => invocation_with_fields("stock", [("product", product_of(key)), node]),
+        Access::Write(key, id) if id % WRITES_PER_RESTOCK == 1 => invocation_with_fields(
             "restock",
             [
                 ("restock", format!("r{id}").into()),
@@ -44,7 +44,7 @@ pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec
             let item_count = 1 + usize::from(product_of(keys[0]) != product_of(keys[1]));
             let line_items = Value::vector(keys.into_iter().take(item_count).map(line_item));
             let order = ("order", format!("o{id}").into());
-            map_invocation("order", [order, ("lines", line_items), node])
+            invocation_with_fields("order", [order, ("lines", line_items), node])
         }
     };
     vec![operation]

@@ -201,7 +201,7 @@ impl Analysis for UniqueIdsAnalysis {
             .zip(&self.operation_indices)
             .take(MAX_EXAMPLES);
         let duplicates = duplicates.map(|((id, count), operation_indices)| {
-            let text = format!("{} was handed out {count} times", id.words());
+            let text = format!("{} was handed out {count} times", id.to_prose());
             let contradiction = Contradiction::new("duplicate-id", text, operation_indices.clone());
             contradiction.about(Flaw::Duplicated, None, vec![id.clone()])
         });

@@ -13,7 +13,7 @@ use crate::history::{Kind, Operation, Process};
 use crate::panics::{self, catch_panic_quietly};
 use crate::service;
 use crate::simulation::delta_debug::{TestOutcome, delta_debug};
-use crate::simulation::scenario::{Failure, Scenario};
+use crate::simulation::scenario::{Failure, ScenarioReporter};
 use crate::text::shortened;
 use serde_json::Value as Json;
 
@@ -39,7 +39,7 @@ pub(super) fn shrink_and_report(
     scope: &Scope,
     (steps, panic): (Vec<Step>, Box<dyn Any + Send>),
     passed_count: u64,
-    reporter: &Scenario,
+    reporter: &ScenarioReporter,
     scenario: &impl Fn(&Order),
 ) -> Failure {
     let mut best_steps = shrink_schedule(scope, steps, scenario);
@@ -117,7 +117,7 @@ pub(super) fn shrink_schedule(
 fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttempt> {
     let outcome = catch_panic_quietly(|| scenario(order));
     // Discard the statistics that this run recorded.
-    crate::simulation::tally::take_record();
+    crate::simulation::tally::take_seed_record();
     let steps = order.0.trace.borrow().as_ref().map(Trace::steps)?;
     let check_result = order.0.check_result.take()?;
     outcome.err().map(|_| FailedAttempt {
@@ -129,8 +129,11 @@ fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttem
 /// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
 pub(super) fn describe(trace: &Trace) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for (index, (executed_step, step_input)) in
-        trace.executed_steps.iter().zip(&trace.contents).enumerate()
+    for (index, (executed_step, step_input)) in trace
+        .executed_steps
+        .iter()
+        .zip(&trace.input_descriptions)
+        .enumerate()
     {
         let previous_step = index
             .checked_sub(1)
@@ -144,7 +147,9 @@ pub(super) fn describe(trace: &Trace) -> Vec<String> {
             {
                 *line += &format!(" → {}{operations}", describe_body(step_input));
             }
-            (_, step, _) => lines.push(describe_step(step, step_input, trace.nodes) + &operations),
+            (_, step, _) => {
+                lines.push(describe_step(step, step_input, trace.node_count) + &operations)
+            }
         }
     }
     lines
@@ -178,7 +183,7 @@ fn describe_step(step: Step, step_input: &str, node_count: usize) -> String {
 /// Describes the operations that were invoked or completed in a step.
 fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     let thread_of = |operation: &Operation| match operation.process {
-        Process::Client(process) => process as usize % trace.threads.max(1),
+        Process::Client(process) => process as usize % trace.thread_count.max(1),
         Process::Nemesis => 0,
     };
     let mut text = String::new();

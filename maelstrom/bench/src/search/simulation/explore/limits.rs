@@ -12,7 +12,7 @@ use super::trace::{EndReason, Trace};
 /// The cluster size, the maximum number of optional steps of each kind per schedule, and the search options.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Limits {
-    pub(super) nodes: usize,
+    pub(super) node_count: usize,
     pub(super) crashes: usize,
     pub(super) timeouts: usize,
     pub(super) losses: usize,
@@ -40,7 +40,7 @@ impl IdleStates {
             .last()
             .expect("a schedule ends in a timeout");
         let state = match last_step.effect.location {
-            Location::Everywhere => trace.states[trace.executed_steps.len() - 1],
+            Location::Everywhere => trace.state_hashes[trace.executed_steps.len() - 1],
             _ => last_step.local_state,
         };
         let mut states = self.0.lock().expect("recording a state does not panic");
@@ -89,7 +89,7 @@ impl Limits {
                     .iter()
                     .any(|step| self.affects_node(*step, *node))
         };
-        let nodes: Vec<usize> = (0..self.nodes).filter(is_affected).collect();
+        let nodes: Vec<usize> = (0..self.node_count).filter(is_affected).collect();
         let count_executed = |is_kind: fn(&Step) -> bool| {
             let steps = trace.executed_steps[..depth]
                 .iter()
@@ -109,7 +109,7 @@ impl Limits {
         }
         let packets = next_steps
             .iter()
-            .filter_map(|step| step.packet_between_nodes(self.nodes));
+            .filter_map(|step| step.packet_between_nodes(self.node_count));
         let packets: Vec<PacketId> = packets.collect();
         if count_executed(|step| matches!(step, Step::Drop(_))) < self.losses {
             branches.extend(packets.iter().copied().map(Step::Drop));
@@ -122,7 +122,7 @@ impl Limits {
 
     /// Returns whether a step can affect a node.
     fn affects_node(&self, step: Step, node: usize) -> bool {
-        let location = step.location(self.nodes, self.has_shared_clock);
+        let location = step.location(self.node_count, self.has_shared_clock);
         [Location::Node(node), Location::Everywhere].contains(&location)
     }
 
@@ -135,7 +135,7 @@ impl Limits {
     ) -> Vec<Step> {
         // A shared clock has only one timeout step, which has index 0.
         if self.has_shared_clock {
-            let is_idle = idle_states.contains(Location::Everywhere, trace.states[depth]);
+            let is_idle = idle_states.contains(Location::Everywhere, trace.state_hashes[depth]);
             return Vec::from_iter((!is_idle).then_some(Step::Timeout(0)));
         }
         let is_idle = |node: usize| {
@@ -147,7 +147,7 @@ impl Limits {
                 Some(_) => None,
                 None => Some(
                     trace
-                        .local_states
+                        .local_state_hashes
                         .get(&location)
                         .copied()
                         .unwrap_or_default(),

@@ -190,11 +190,17 @@ impl Scope {
 
     /// Applies `enlarge` to the scope if `EDDY_SIM_REPORT` is set, as it is in long test runs such as `make sim`.
     /// Otherwise returns the scope unchanged.
-    pub fn or_in_sim(self, enlarge: impl FnOnce(Scope) -> Scope) -> Scope {
+    pub fn in_long_runs(self, enlarge: impl FnOnce(Scope) -> Scope) -> Scope {
         match std::env::var_os("EDDY_SIM_REPORT") {
             Some(_) => enlarge(self),
             None => self,
         }
+    }
+
+    /// Deprecated name of [`Self::in_long_runs`].
+    #[deprecated(since = "0.2.0", note = "renamed to `in_long_runs`")]
+    pub fn or_in_sim(self, enlarge: impl FnOnce(Scope) -> Scope) -> Scope {
+        self.in_long_runs(enlarge)
     }
 }
 
@@ -333,7 +339,7 @@ pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order
         failures: run.failure_kinds(),
     }));
     if let Some(replay_command) = replay_command {
-        let report_hint = run.store_failure(replay_command);
+        let report_hint = run.store_failed_run(replay_command);
         order.0.report_hint.replace(Some(report_hint));
     }
     run

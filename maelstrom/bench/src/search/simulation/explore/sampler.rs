@@ -85,7 +85,7 @@ impl Sampler {
 
     /// Sets the number of nodes in the cluster. This is called at the start of a schedule.
     pub(super) fn set_node_count(&mut self, nodes: usize) {
-        self.limits.nodes = nodes;
+        self.limits.node_count = nodes;
     }
 
     /// Returns one of the `enabled_steps`, or an optional step such as a crash.
@@ -155,7 +155,7 @@ impl Sampler {
     }
 
     fn sample_by_step(&mut self, enabled_steps: &[EnabledStep]) -> EnabledStep {
-        let nodes = self.limits.nodes;
+        let nodes = self.limits.node_count;
         let mut priority = |step: &EnabledStep| {
             let entry = self.priorities.entry(PriorityKey::Step(step.0));
             *entry.or_insert_with(|| self.rng.random())
@@ -175,7 +175,7 @@ impl Sampler {
 
     /// Occasionally returns an optional step, as long as the limit for its kind has not been reached.
     fn sample_optional_step(&mut self, enabled_steps: &[EnabledStep]) -> Option<Step> {
-        let nodes = self.limits.nodes;
+        let nodes = self.limits.node_count;
         let node = self.rng.random_range(0..nodes);
         if self.try_spend_budget(|limits| &mut limits.crashes) {
             return Some(Step::Crash(node));

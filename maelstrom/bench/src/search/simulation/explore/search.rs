@@ -19,7 +19,7 @@ use super::trace::{Continuation, EndReason, Strategy, Trace};
 use super::tree::{Task, extend_tree};
 use super::{Explored, Order, Scope};
 use crate::simulation::parallel::on_each_core;
-use crate::simulation::scenario::{NONDETERMINISM_HINT, Scenario};
+use crate::simulation::scenario::{NONDETERMINISM_HINT, ScenarioReporter};
 use crate::simulation::seeds::number_from_env;
 use crate::simulation::shard::Shard;
 
@@ -57,7 +57,7 @@ pub fn sample(
     scenario: impl Fn(&Order) + Sync,
 ) -> Explored {
     let count = number_from_env("EDDY_SCHEDULES").unwrap_or(count);
-    let name = Scenario::current().name;
+    let name = ScenarioReporter::current().name;
     let seeds = Shard::from_env().seeds(&name, count);
     let jobs = seeds.rev();
     let jobs = jobs.map(|seed| Job::Sampled(sampling, seed)).collect();
@@ -65,7 +65,7 @@ pub fn sample(
 }
 
 fn search(scope: &Scope, jobs: Vec<Job>, scenario: impl Fn(&Order) + Sync) -> Explored {
-    let reporter = Scenario::current();
+    let reporter = ScenarioReporter::current();
     if let Some(steps) = schedule_from_env() {
         return replay_schedule(scope, &steps, &scenario);
     }
@@ -231,7 +231,7 @@ impl<'a> Search<'a> {
             let order = Order::new(self.scope, job.strategy(&self.scope.limits), None);
             let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
             // Reset this thread's run statistics, which the search does not use.
-            crate::simulation::tally::take_record();
+            crate::simulation::tally::take_seed_record();
             let trace = order.0.trace.take();
             self.record_outcome(&job, trace, outcome.err());
         }
@@ -264,7 +264,7 @@ impl<'a> Search<'a> {
         let tasks = match job {
             Job::Exhaustive(task) => {
                 let limits = Limits {
-                    nodes: trace.nodes,
+                    node_count: trace.node_count,
                     // A sharded search disables partial-order reduction for the initial steps, so that all shards
                     // enumerate the same prefixes.
                     unreduced_steps: if self.shard.is_whole() {

@@ -54,13 +54,13 @@ pub(super) enum EndReason {
 #[derive(Debug, Default)]
 pub(super) struct Trace {
     /// The number of nodes.
-    pub(super) nodes: usize,
+    pub(super) node_count: usize,
     /// The number of client threads.
-    pub(super) threads: usize,
+    pub(super) thread_count: usize,
     pub(super) executed_steps: Vec<ExecutedStep>,
     /// For each step, a description of its input. For example, the input of a delivery is the message's sender and
     /// body.
-    pub(super) contents: Vec<String>,
+    pub(super) input_descriptions: Vec<String>,
     /// For each step, the client operations that it invoked or completed.
     pub(super) operations: Vec<Vec<Operation>>,
     /// The sleep set of each state, starting with the state after the prefix.
@@ -68,14 +68,14 @@ pub(super) struct Trace {
     /// The enabled steps in each state, indexed like `sleep_sets`.
     pub(super) enabled_steps: Vec<Vec<Step>>,
     /// A hash of each global state: one hash before each step, and one after the last step.
-    pub(super) states: Vec<u64>,
+    pub(super) state_hashes: Vec<u64>,
     /// How the schedule ended, or `None` if the run aborted.
     pub(super) end: Option<EndReason>,
     /// A hash of the schedule. Two schedules have the same hash if no node or client can distinguish them.
     pub(super) fingerprint: u64,
     /// A hash of the final state of each location. A *location* is a place where steps take effect, such as one node or
     /// the group of built-in services.
-    pub(super) local_states: BTreeMap<Location, u64>,
+    pub(super) local_state_hashes: BTreeMap<Location, u64>,
 }
 
 impl Strategy {

@@ -50,8 +50,8 @@ struct PendingMessage {
 impl StepTracker {
     pub(super) fn new(nodes: usize, script: Script, in_flight: InFlight) -> StepTracker {
         let trace = Trace {
-            nodes,
-            threads: script.thread_count(),
+            node_count: nodes,
+            thread_count: script.thread_count(),
             ..Trace::default()
         };
         StepTracker {
@@ -71,10 +71,10 @@ impl StepTracker {
     /// Adds the final state to the trace, and returns the trace. The trace's fingerprint is a hash of the schedule.
     pub(super) fn into_trace(mut self) -> Trace {
         let global_state = self.local_state(Location::Everywhere);
-        self.trace.states.push(global_state);
+        self.trace.state_hashes.push(global_state);
         self.trace.fingerprint =
             stable_hash_with(self.trace.fingerprint, &global_state.to_le_bytes());
-        self.trace.local_states = self.local_states;
+        self.trace.local_state_hashes = self.local_states;
         self.trace
     }
 
@@ -148,7 +148,7 @@ impl StepTracker {
                 .pending_messages
                 .values()
                 .any(|entry| entry.packet == packet),
-            Step::Timeout(node) | Step::Crash(node) => node < self.trace.nodes,
+            Step::Timeout(node) | Step::Crash(node) => node < self.trace.node_count,
         }
     }
 
@@ -157,7 +157,7 @@ impl StepTracker {
     ///
     /// Returns the sequence number of the message that the step acts on, if there is one.
     pub(super) fn open_step(&mut self, step: Step, has_shared_clock: bool) -> Option<u64> {
-        let nodes = self.trace.nodes;
+        let nodes = self.trace.node_count;
         let location = step.location(nodes, has_shared_clock);
         let find_pending = |packet: PacketId| {
             let matching_entry = self
@@ -185,7 +185,7 @@ impl StepTracker {
         }
         let local_state = self.local_state(location);
         let global_state = self.local_state(Location::Everywhere);
-        self.trace.states.push(global_state);
+        self.trace.state_hashes.push(global_state);
         let new_state = stable_hash_with(local_state, input_description.as_bytes());
         match location {
             Location::Network => {}
@@ -206,7 +206,7 @@ impl StepTracker {
             enabled_by,
             local_state,
         });
-        self.trace.contents.push(input_description);
+        self.trace.input_descriptions.push(input_description);
         self.is_step_open = true;
         number
     }

@@ -7,7 +7,7 @@ use crate::check::linearizable;
 use crate::check::linearizable::configuration::ReuseLimit;
 use crate::check::linearizable::model::{RegisterOp, Symbol};
 use crate::check::linearizable::problem::{Call, Problem};
-use crate::check::linearizable::register::{self, NIL};
+use crate::check::linearizable::register::{self, INITIAL_SYMBOL};
 use crate::check::linearizable::search::{Outcome, search};
 use crate::check::linearizable::sweep::sweep;
 use crate::check::linearizable::window;
@@ -45,7 +45,7 @@ pub(super) fn is_linearizable(calls: &[Call]) -> bool {
         calls.len() <= 64,
         "the set of ordered calls must fit in a u64"
     );
-    can_order_remaining(calls, 0, NIL, &mut BTreeSet::new())
+    can_order_remaining(calls, 0, INITIAL_SYMBOL, &mut BTreeSet::new())
 }
 
 /// Returns whether the remaining calls can be ordered if the register currently holds `value`.
@@ -152,12 +152,13 @@ fn linearization_is_legal_and_respects_real_time() {
     for (seed, _, history) in histories() {
         let calls = calls_of(&history);
         let problem = Problem::new(&calls);
-        let Outcome::Linearizable(Some(steps)) = search(&problem, [NIL], 1_000_000) else {
+        let Outcome::Linearizable(Some(steps)) = search(&problem, [INITIAL_SYMBOL], 1_000_000)
+        else {
             continue;
         };
         let order = problem.call_indices(&steps);
         let mut positions = vec![None; calls.len()];
-        let mut state = NIL;
+        let mut state = INITIAL_SYMBOL;
         let mut latest_invocation = 0;
         for (position, &call) in order.iter().enumerate() {
             assert_eq!(
@@ -192,7 +193,7 @@ fn linearization_is_legal_and_respects_real_time() {
 fn sweep_agrees_with_depth_first_search() {
     for (seed, _, history) in histories() {
         let problem = Problem::new(&calls_of(&history));
-        let search_outcome = match search(&problem, [NIL], 1_000_000) {
+        let search_outcome = match search(&problem, [INITIAL_SYMBOL], 1_000_000) {
             Outcome::Linearizable(_) => Outcome::Linearizable(None),
             other => other,
         };
@@ -212,7 +213,9 @@ fn relaxed_sweep_has_no_false_rejections() {
             let sweep_outcome = sweep(&problem, reuse_limit, 1_000_000);
             matches!(sweep_outcome, Outcome::NotLinearizable(_))
         };
-        let reuse_limits = problem.optional_states().map(ReuseLimit::SharedFor);
+        let reuse_limits = problem
+            .states_of_optional_calls()
+            .map(ReuseLimit::SharedFor);
         if reuse_limits.chain([ReuseLimit::Unlimited]).any(is_rejected) {
             assert!(is_rejected(ReuseLimit::Once), "seed {seed}");
         }
@@ -227,11 +230,12 @@ fn window_is_invalid_from_every_initial_state() {
     for (seed, config, history) in histories() {
         let calls = calls_of(&history);
         let problem = Problem::new(&calls);
-        let Outcome::NotLinearizable(frontier) = search(&problem, [NIL], 1_000_000) else {
+        let Outcome::NotLinearizable(frontier) = search(&problem, [INITIAL_SYMBOL], 1_000_000)
+        else {
             continue;
         };
         // The stuck call is the first answered call that the search could not linearize.
-        let stuck = problem.required[frontier.layer as usize].call;
+        let stuck = problem.required[frontier.layer as usize].input_index;
         let Some(window) = window::shortest(&calls, stuck) else {
             continue;
         };
@@ -243,7 +247,7 @@ fn window_is_invalid_from_every_initial_state() {
         // Prepend a write that sets the initial state, and shift the window's calls by two time
         // steps to make room for that write.
         let mut window_calls = vec![Call {
-            op: RegisterOp::Write(NIL),
+            op: RegisterOp::Write(INITIAL_SYMBOL),
             invoked: 0,
             returned: Some(1),
         }];

@@ -14,7 +14,7 @@ use crate::check::linearizable;
 use crate::check::linearizable::explain;
 use crate::check::linearizable::model::{RegisterOp, Symbol};
 use crate::check::linearizable::problem::Call;
-use crate::check::linearizable::register::{self, NIL};
+use crate::check::linearizable::register::{self, INITIAL_SYMBOL};
 use crate::check::linearizable::unique_writes::{UniqueWrites, Violation};
 
 /// Generates random calls on a register. Returns the calls and a value count: all values in the calls are less than
@@ -24,14 +24,14 @@ use crate::check::linearizable::unique_writes::{UniqueWrites, Violation};
 /// invocation and its return. For half of the seeds, one read is then changed to return a random value.
 fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let (mut state, mut next_value) = (NIL, 1);
+    let (mut state, mut next_value) = (INITIAL_SYMBOL, 1);
     let mut calls: Vec<Call> = Vec::new();
     let max_delay = rng.random_range(1..6);
     for index in 0..rng.random_range(2..10) {
         let (op, new_state) = match rng.random_range(0..5) {
             0 | 1 => (RegisterOp::Read(state), state),
             2 => (RegisterOp::Cas(state, next_value), next_value),
-            3 if state != NIL => (RegisterOp::Cas(state, state), state),
+            3 if state != INITIAL_SYMBOL => (RegisterOp::Cas(state, state), state),
             _ => (RegisterOp::Write(next_value), next_value),
         };
         next_value += Symbol::from(new_state == next_value);
@@ -52,7 +52,7 @@ fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
             .iter_mut()
             .filter(|call| matches!(call.op, RegisterOp::Read(_)));
         for read in reads.take(1) {
-            read.op = RegisterOp::Read(rng.random_range(NIL..=next_value));
+            read.op = RegisterOp::Read(rng.random_range(INITIAL_SYMBOL..=next_value));
         }
     }
     calls.sort_by_key(|call| call.invoked);
@@ -72,7 +72,7 @@ fn prefix_before(calls: &[Call], end: usize) -> Vec<Call> {
 /// Asserts that `order`, a list of indexes into `calls`, is a valid linearization. It must follow the register's
 /// semantics, respect real time, and include every answered call.
 fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
-    let (mut state, mut latest_invocation) = (NIL, 0);
+    let (mut state, mut latest_invocation) = (INITIAL_SYMBOL, 0);
     for &call in order {
         let Call {
             op,
@@ -137,7 +137,7 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
         .into_iter()
         .map(|call| Call {
             op: match call.op {
-                RegisterOp::Cas(from, to) if from != NIL && !is_written(from) => {
+                RegisterOp::Cas(from, to) if from != INITIAL_SYMBOL && !is_written(from) => {
                     RegisterOp::Write(to)
                 }
                 op => op,
@@ -194,7 +194,7 @@ fn duplicate_values_disable_the_fast_check() {
     ];
     assert!(UniqueWrites::new(&duplicate_writes, 3).is_none());
     assert!(UniqueWrites::new(&duplicate_writes[..1], 3).is_some());
-    assert!(UniqueWrites::new(&[call(RegisterOp::Write(NIL), 0)], 1).is_none());
+    assert!(UniqueWrites::new(&[call(RegisterOp::Write(INITIAL_SYMBOL), 0)], 1).is_none());
 }
 
 #[track_caller]

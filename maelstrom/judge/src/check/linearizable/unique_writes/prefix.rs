@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use super::{Block, Conflict, Precedes, Reason, UniqueWrites};
 use crate::check::linearizable::model::{RegisterOp, Symbol};
-use crate::check::linearizable::register::NIL;
+use crate::check::linearizable::register::INITIAL_SYMBOL;
 
 /// The calls that use one value.
 #[derive(Clone, Copy, Debug, Default)]
@@ -113,7 +113,9 @@ impl<'a> Prefix<'a> {
     /// Records that a call needs a value. If the value's setter is an unanswered compare-and-set,
     /// the setter must have taken effect, so the value that it replaced is needed too.
     fn mark_needed(&mut self, mut value: Symbol, mut call: usize) -> Result<(), Conflict> {
-        while !std::mem::replace(&mut self.values[value as usize].is_needed, true) && value != NIL {
+        while !std::mem::replace(&mut self.values[value as usize].is_needed, true)
+            && value != INITIAL_SYMBOL
+        {
             let setter = self.writes.setters[value as usize];
             let Some(setter) = setter.filter(|&setter| self.invocation_time(setter) < self.end)
             else {
@@ -152,11 +154,11 @@ impl<'a> Prefix<'a> {
             first_read,
             replaced_by,
             ..
-        } = self.values[NIL as usize];
+        } = self.values[INITIAL_SYMBOL as usize];
         let mut blocks = Vec::new();
         let mut values_in_blocks = 0;
         if first_read.is_some() || replaced_by.is_some() {
-            blocks.push(self.build_block(NIL, &mut values_in_blocks)?);
+            blocks.push(self.build_block(INITIAL_SYMBOL, &mut values_in_blocks)?);
             // `values_definitely_set` omits the initial value, so omit that value here too.
             values_in_blocks -= 1;
         }
@@ -180,13 +182,13 @@ impl<'a> Prefix<'a> {
         // A block records its earliest return and its latest invocation, each as a time and a call.
         // These times are shifted by +1, which reserves time 0 for the initial value.
         let mut block = Block {
-            first,
-            last: first,
-            returned: (usize::MAX, None),
-            invoked: (0, None),
+            first_value: first,
+            last_value: first,
+            earliest_return: (usize::MAX, None),
+            latest_invocation: (0, None),
         };
-        if first == NIL {
-            block.returned.0 = 0;
+        if first == INITIAL_SYMBOL {
+            block.earliest_return.0 = 0;
         }
         for value in self.values_from(first) {
             let uses = self.values[value as usize];
@@ -196,7 +198,7 @@ impl<'a> Prefix<'a> {
             if let (Some(first), Some(last)) = (uses.first_read, uses.last_read) {
                 self.extend_block(&mut block, first as usize, last as usize)?;
             }
-            block.last = value;
+            block.last_value = value;
             *values_in_blocks += 1;
         }
         Ok(block)
@@ -212,21 +214,24 @@ impl<'a> Prefix<'a> {
         last_invoked: usize,
     ) -> Result<(), Conflict> {
         if let Some(returned) = self.return_time(first_returned) {
-            if let (invoked, Some(earlier_call)) = block.invoked
+            if let (invoked, Some(earlier_call)) = block.latest_invocation
                 && returned + 1 < invoked
             {
                 let calls = [first_returned, earlier_call];
-                let setters = self.setters_between(block.first, calls.map(|call| self.value(call)));
+                let setters =
+                    self.setters_between(block.first_value, calls.map(|call| self.value(call)));
                 let calls: Vec<usize> = setters.chain(calls).collect();
                 return Err(self.conflict(
                     Reason::OrderInverted(Precedes(first_returned, earlier_call)),
                     &calls,
                 ));
             }
-            block.returned = block.returned.min((returned + 1, Some(first_returned)));
+            block.earliest_return = block
+                .earliest_return
+                .min((returned + 1, Some(first_returned)));
         }
-        block.invoked = block
-            .invoked
+        block.latest_invocation = block
+            .latest_invocation
             .max((self.invocation_time(last_invoked) + 1, Some(last_invoked)));
         Ok(())
     }
@@ -236,14 +241,15 @@ impl<'a> Prefix<'a> {
         // Finds a call in `a` that returned before a call in `b` was invoked, which forces `a`
         // before `b`. Returns `None` if `a` starts with the initial value, because that block comes
         // first regardless of return times.
-        let precedes = |a: &Block, b: &Block| Some(Precedes(a.returned.1?, b.invoked.1?));
+        let precedes =
+            |a: &Block, b: &Block| Some(Precedes(a.earliest_return.1?, b.latest_invocation.1?));
         let linking_calls = |block: &Block| -> Vec<usize> {
-            let calls = [block.returned.1, block.invoked.1];
+            let calls = [block.earliest_return.1, block.latest_invocation.1];
             // In the block that starts with the initial value, a call may be `None`. Use the
             // initial value in its place, so that the conflict includes the block's setters from
             // the beginning.
-            let values = calls.map(|call| call.map_or(NIL, |call| self.value(call)));
-            let setters = self.setters_between(block.first, values);
+            let values = calls.map(|call| call.map_or(INITIAL_SYMBOL, |call| self.value(call)));
+            let setters = self.setters_between(block.first_value, values);
             setters.chain(calls.into_iter().flatten()).collect()
         };
         let reason = match (precedes(&a, &b), precedes(&b, &a)) {
@@ -286,7 +292,7 @@ impl<'a> Prefix<'a> {
     fn cycle_conflict(&self, blocks: &[Block]) -> Conflict {
         let mut is_visited = vec![false; self.values.len()];
         for block in blocks {
-            self.values_from(block.first)
+            self.values_from(block.first_value)
                 .for_each(|value| is_visited[value as usize] = true);
         }
         let mut all_values = 0..self.values.len() as Symbol;
@@ -355,11 +361,11 @@ impl<'a> Prefix<'a> {
     /// Returns a linearization. Blocks are sorted by the midpoint between their earliest return and
     /// their latest invocation, which respects the real-time order between any two blocks.
     pub fn linearization(&self, mut blocks: Vec<Block>) -> Vec<usize> {
-        blocks.sort_unstable_by_key(|block| block.returned.0 + block.invoked.0);
+        blocks.sort_unstable_by_key(|block| block.earliest_return.0 + block.latest_invocation.0);
         let mut positions = vec![0_u32; self.values.len()];
         let values = blocks
             .iter()
-            .flat_map(|block| self.values_from(block.first));
+            .flat_map(|block| self.values_from(block.first_value));
         values
             .zip(0..)
             .for_each(|(value, position)| positions[value as usize] = position);

@@ -82,7 +82,7 @@ fn format_poll(process: usize, key: usize, messages: impl Iterator<Item = String
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, ..crate::check::tests::deterministic() })]
+    #![proptest_config(ProptestConfig { cases: 64, ..crate::check::tests::deterministic_config() })]
 
     #[test]
     fn correct_log_with_sparse_offsets_is_valid(actions in actions(), gap in 1usize..1 << 40) {

@@ -86,7 +86,7 @@ impl Read<'_, '_> {
     fn check_duplicates(&self, key_versions: &ListVersions<'_>, anomalies: &mut Anomalies) {
         // A key is *disputed* if some read is not a prefix of the key's longest read. If the key is
         // not disputed and its longest read has no duplicates, then no read has duplicates.
-        if !key_versions.is_disputed && !key_versions.has_duplicates {
+        if !key_versions.has_non_prefix_read && !key_versions.has_duplicates {
             return;
         }
         let mut counts: BTreeMap<&Value, usize> = BTreeMap::new();
@@ -137,7 +137,7 @@ impl Read<'_, '_> {
         let Some(last) = self.elements.last() else {
             return;
         };
-        let writer = versions.writer_of_last(self.access, self.micro_op.key, last);
+        let writer = versions.writer_of_last_element(self.access, self.micro_op.key, last);
         let Some(append) = writer.filter(|append| append.node() != self.access.node()) else {
             return;
         };
@@ -272,7 +272,7 @@ fn find_dirty_updates(
     }
     let mut first_failed_append = None;
     for (position, element) in key_versions.elements.iter().enumerate() {
-        let Some(append) = key_versions.last_writer(position + 1) else {
+        let Some(append) = key_versions.writer_of_version(position + 1) else {
             continue;
         };
         let txn = &txns.all[append.node()];

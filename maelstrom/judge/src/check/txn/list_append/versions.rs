@@ -47,7 +47,7 @@ pub struct ListVersions<'h> {
     /// Whether some element was appended by a transaction that failed.
     pub has_failed_appends: bool,
     /// Whether some read is not a prefix of the longest list.
-    pub is_disputed: bool,
+    pub has_non_prefix_read: bool,
     /// Two reads that *diverge*, which means that neither is a prefix of the other. Each read is
     /// paired with its transaction. If several pairs diverge, this is the shortest pair.
     pub incompatible_reads: Option<[(&'h [Value], Node); 2]>,
@@ -63,7 +63,7 @@ impl<'h> ListVersions<'h> {
     }
 
     /// Returns the append that extended the list to `length` elements.
-    pub fn last_writer(&self, length: usize) -> Option<Access> {
+    pub fn writer_of_version(&self, length: usize) -> Option<Access> {
         self.writers[length.checked_sub(1)?]
     }
 
@@ -215,7 +215,7 @@ impl<'h> Versions<'h> {
                 let key = &mut keys[micro_op.key as usize];
                 let read = as_list(micro_op.value).expect("every read is a list");
                 let is_prefix = key.elements.starts_with(read);
-                key.is_disputed |= !is_prefix;
+                key.has_non_prefix_read |= !is_prefix;
                 let length = if is_prefix && !key.has_duplicates {
                     Some(read.len() as u32)
                 } else {
@@ -257,10 +257,10 @@ impl<'h> Versions<'h> {
     }
 
     /// Returns the append that wrote the last element of a read's result. `last` is that element.
-    pub fn writer_of_last(&self, read: Access, key: Key, last: &Value) -> Option<Access> {
+    pub fn writer_of_last_element(&self, read: Access, key: Key, last: &Value) -> Option<Access> {
         let key = self.key(key);
         match self.length(read) {
-            Some(length) => key.last_writer(length),
+            Some(length) => key.writer_of_version(length),
             None => key.writer(last),
         }
     }
@@ -288,11 +288,11 @@ impl<'h> Versions<'h> {
 /// length, and the first adjacent pair that diverges is recorded.
 fn find_incompatible_reads<'h>(txns: &Transactions<'h>, keys: &mut [ListVersions<'h>]) {
     let mut reads: BTreeMap<Key, Vec<(&'h [Value], Node)>> = BTreeMap::new();
-    if keys.iter().any(|key| key.is_disputed) {
+    if keys.iter().any(|key| key.has_non_prefix_read) {
         for (node, txn) in txns.committed() {
             for (_, micro_op) in txn
                 .reads()
-                .filter(|(_, micro_op)| keys[micro_op.key as usize].is_disputed)
+                .filter(|(_, micro_op)| keys[micro_op.key as usize].has_non_prefix_read)
             {
                 let read = as_list(micro_op.value).expect("every read is a list");
                 reads.entry(micro_op.key).or_default().push((read, node));

@@ -81,7 +81,7 @@ fn check_aborted_or_intermediate_read(
         );
         let reason = format_args!("operation {index} {reason}: {value}");
         let extra_fields = vec![("writer", writer.operation.to_edn())];
-        let read = (micro_op, micro_op.value.words());
+        let read = (micro_op, micro_op.value.to_prose());
         Example::for_read(txns, txn, read, extra_fields, reason).with_evidence(index)
     });
 }
@@ -109,7 +109,7 @@ fn check_internal_consistency(
                 Example::for_read(
                     txns,
                     txn,
-                    (micro_op, micro_op.value.words()),
+                    (micro_op, micro_op.value.to_prose()),
                     extra_fields,
                     reason,
                 )

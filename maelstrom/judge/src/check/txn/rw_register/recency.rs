@@ -38,7 +38,7 @@ pub fn for_each_successor<'h>(
         }
     }
     for (key, (spans, versions)) in (0..).zip(&registers) {
-        order::for_each_successor(spans, |earlier, later| {
+        order::for_each_direct_pair(spans, |earlier, later| {
             let ([_, last_version], [first_version, _]) = (versions[earlier], versions[later]);
             if last_version != first_version && !last_version.is_nil() && !first_version.is_nil() {
                 let completion_indices =

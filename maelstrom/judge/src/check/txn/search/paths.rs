@@ -158,7 +158,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::check::tests::deterministic;
+    use crate::check::tests::deterministic_config;
 
     #[test]
     fn pivots_are_checked_correctly_across_batches() {
@@ -173,7 +173,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(deterministic())]
+        #![proptest_config(deterministic_config())]
         #[test]
         fn pivots_on_cycles_matches_breadth_first_search(
             edges in prop::collection::vec((0..20_usize, 0..20_usize), 0..40),

@@ -168,7 +168,7 @@ prop_compose! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, ..crate::check::tests::deterministic() })]
+    #![proptest_config(ProptestConfig { cases: 256, ..crate::check::tests::deterministic_config() })]
 
     #[test]
     fn search_matches_brute_force(graph in small_graph()) {

@@ -12,7 +12,7 @@ use super::super::set;
 use super::*;
 use crate::check::Verdict;
 use crate::check::object::{Answer, Call, Model, judge as search};
-use crate::check::tests::{cases, operation};
+use crate::check::tests::{case_count_from_env, operation};
 use crate::edn::Value;
 use crate::history::{Kind, Operation, Process};
 
@@ -90,7 +90,7 @@ fn possibly_effective_operations(model: &str, history: &History) -> Vec<Attempt>
 /// `run_case` returns the fast, specialized checker's verdict, the reference checker's verdict, and
 /// the history.
 fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
-    let (case_count, mut valid_count) = (cases(1000), 0);
+    let (case_count, mut valid_count) = (case_count_from_env(1000), 0);
     for seed in 0..case_count {
         let (fast_verdict, reference_verdict, history) =
             run_case(&mut ChaCha8Rng::seed_from_u64(seed));

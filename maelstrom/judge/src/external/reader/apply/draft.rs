@@ -150,7 +150,9 @@ impl DraftEntry {
         } else {
             (self.take_timestamp(transcript)?, None)
         };
-        let index = transcript.cells.as_integer(self.take_field(Field::Index));
+        let index = transcript
+            .cells
+            .coerce_to_int(self.take_field(Field::Index));
         let entry = Entry {
             process,
             value,

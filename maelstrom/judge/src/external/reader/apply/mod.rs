@@ -51,10 +51,10 @@ pub(super) fn build_transcript(table: Table, dialect: Dialect) -> Result<Transcr
         }
     }
     transcript.finalize()?;
-    if table.title_lines > 0 {
+    if table.skipped_line_count > 0 {
         transcript.notes.push(format!(
             "the first operation was found after line {}; the text before it was skipped",
-            table.title_lines
+            table.skipped_line_count
         ));
     }
     Ok(transcript)

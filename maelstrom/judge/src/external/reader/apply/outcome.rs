@@ -14,7 +14,7 @@ use foldhash::HashMap;
 
 use crate::edn::Cell;
 use crate::external::reader::answer::{AnswerKind, OutcomeSignal};
-use crate::external::reader::cli_option::option;
+use crate::external::reader::cli_option::format_option;
 use crate::external::reader::field::Field;
 use crate::external::reader::{Entry, ExtraField, Transcript};
 use crate::history::Kind;
@@ -66,11 +66,11 @@ impl OutcomeSignals {
     }
 
     /// Returns whether any error field, success flag or status has a value that was not recognized.
-    pub fn has_unknown_words(&self) -> bool {
+    pub fn has_unrecognized_values(&self) -> bool {
         self.0.values().any(|signal| {
             matches!(
                 signal,
-                Some(OutcomeSignal::UnknownError | OutcomeSignal::UnknownFlag)
+                Some(OutcomeSignal::UnknownError | OutcomeSignal::UnknownFlagOrStatus)
             )
         })
     }
@@ -165,7 +165,7 @@ impl Transcript {
             {
                 let [function, flag_name] =
                     [function, flag_name].map(|name| self.cells.interned_text(name));
-                let ignore_option = option("field", "ignore", flag_name);
+                let ignore_option = format_option("field", "ignore", flag_name);
                 self.notes.push(format!(
                     "according to the field {flag_name:?}, no {function} succeeded; if it is not a success flag, use \
                      {ignore_option}"

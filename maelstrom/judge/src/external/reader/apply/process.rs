@@ -135,7 +135,7 @@ impl Transcript {
         if cell.is_nil_or_absent() {
             return Ok(RecordedProcess::Missing);
         }
-        if let Some(number) = self.cells.as_integer(cell) {
+        if let Some(number) = self.cells.coerce_to_int(cell) {
             if number < 0 && entry.kind == Some(Kind::Info) {
                 return Ok(RecordedProcess::Nemesis);
             }

@@ -13,7 +13,7 @@ use crate::edn::{Cell, Value};
 use crate::external::reader::answer::{
     AnswerKind, OutcomeSignal, classify_http_status, is_word, mentioned_outcome,
 };
-use crate::external::reader::cli_option::{CliOption, format_answer_option, option};
+use crate::external::reader::cli_option::{CliOption, format_answer_option, format_option};
 use crate::external::reader::{Field, Transcript};
 use crate::history::Kind;
 
@@ -292,7 +292,7 @@ impl ResponseClassifier {
         let value = transcript.cells.value(answer);
         if let Some(name) = self.unknown_false_flag(&value, transcript) {
             let [success, ignore] =
-                ["success", "ignore"].map(|meaning| option("field", meaning, name));
+                ["success", "ignore"].map(|meaning| format_option("field", meaning, name));
             return Some(format!(
                 "if {name:?} in the answer to {} indicates success, use {success}. If not, use {ignore}",
                 self.scope
@@ -340,7 +340,7 @@ impl ResponseClassifier {
     pub fn error_note(&self, transcript: &Transcript) -> Option<String> {
         self.distinct_responses.iter().find_map(|answer| {
             let answer = transcript.cells.value(*answer);
-            let error = OutcomeSignal::unknown_error(signals_in(&answer, transcript)?)?;
+            let error = OutcomeSignal::first_unrecognized_error(signals_in(&answer, transcript)?)?;
             Some(error_note(&error))
         })
     }
@@ -396,7 +396,7 @@ pub(super) fn error_note(error: &Value) -> String {
 /// Searches a map response for an unrecognized status, flag or error that decides the outcome, and
 /// returns that value. Returns `None` for any other kind of response.
 fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
-    OutcomeSignal::unknown_word(signals_in(answer, transcript)?)
+    OutcomeSignal::first_word_to_declare(signals_in(answer, transcript)?)
 }
 
 /// Returns a `(signal, value)` pair for each field of the response that says something about the
@@ -409,7 +409,7 @@ fn signals_in(
         let name = name.as_name()?;
         let field = transcript.meaning_of_field(name);
         let unknown = (field == Field::Status && value.as_name().is_some())
-            .then_some(OutcomeSignal::UnknownFlag);
+            .then_some(OutcomeSignal::UnknownFlagOrStatus);
         Some((
             transcript.signal(name, field, value).or(unknown)?,
             value.clone(),

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use foldhash::HashMap;
 
 use crate::external::reader::apply::order::{sort_by_index, sort_by_time};
-use crate::external::reader::cli_option::option;
+use crate::external::reader::cli_option::format_option;
 use crate::external::reader::dialect::Order;
 use crate::external::reader::pairs::pairs;
 use crate::external::reader::{Entry, NO_INDEX, Transcript};
@@ -70,7 +70,7 @@ impl Transcript {
             self.keep_file_order("times");
         } else {
             self.dialect.infer_order(Order::Time, self.has_indices());
-            let ignore_option = option(
+            let ignore_option = format_option(
                 "field",
                 "ignore",
                 self.cells.interned_text(self.time_field_name),

@@ -141,10 +141,10 @@ impl Transcript {
             }
         }
         let word = self.find_unrecognized_value(&signals, |entry_signals| {
-            OutcomeSignal::unknown_word(entry_signals.iter().cloned())
+            OutcomeSignal::first_word_to_declare(entry_signals.iter().cloned())
         });
         let error = self.find_unrecognized_value(&signals, |entry_signals| {
-            OutcomeSignal::unknown_error(entry_signals.iter().cloned())
+            OutcomeSignal::first_unrecognized_error(entry_signals.iter().cloned())
         });
         self.notes
             .extend(error.filter(|_| word.is_none()).as_ref().map(error_note));
@@ -170,7 +170,7 @@ impl Transcript {
         signals: &OutcomeSignals,
         find: impl Fn(&[(OutcomeSignal, Value)]) -> Option<Value>,
     ) -> Option<Value> {
-        if !signals.has_unknown_words() {
+        if !signals.has_unrecognized_values() {
             return None;
         }
         let mut completions = self.entries.iter().filter(|entry| entry.has_returned());

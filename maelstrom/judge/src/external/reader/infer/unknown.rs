@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use foldhash::HashSet;
 
 use crate::edn::Cell;
-use crate::external::reader::cli_option::option;
+use crate::external::reader::cli_option::format_option;
 use crate::external::reader::time::RawTime;
 use crate::external::reader::{Entry, Field, Transcript};
 use crate::history::Kind;
@@ -119,8 +119,8 @@ impl Transcript {
         if let Some(field_pair) = pairs.find(are_start_and_end) {
             let [start_name, end_name] = field_pair.map(|name| self.cells.interned_text(name));
             let [start, end] = [
-                option("field", "start", start_name),
-                option("field", "end", end_name),
+                format_option("field", "start", start_name),
+                format_option("field", "end", end_name),
             ];
             return Some(format!(
                 "{advice}; if they are {start_name:?} and {end_name:?}, use {start} {end}"
@@ -180,7 +180,8 @@ impl Transcript {
         let name = self
             .cells
             .interned_text(self.unknown_fields().into_iter().find(is_time)?);
-        let [time, ignore] = ["time", "ignore"].map(|meaning| option("field", meaning, name));
+        let [time, ignore] =
+            ["time", "ignore"].map(|meaning| format_option("field", meaning, name));
         Some(format!(
             "the file lists its operations one after the other, and {name:?} may show that they overlapped. If it is \
              the time, use {time}; if not, use {ignore}"

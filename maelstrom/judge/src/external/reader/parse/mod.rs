@@ -28,7 +28,7 @@ pub(in crate::external) struct Table {
     pub blocks: Vec<Block>,
     pub is_json: bool,
     /// The number of lines that were skipped at the start of the file because they hold other text, such as a title.
-    pub title_lines: u32,
+    pub skipped_line_count: u32,
 }
 
 /// A block of consecutive rows.

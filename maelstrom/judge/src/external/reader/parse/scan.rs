@@ -268,7 +268,7 @@ impl<'t> Scanner<'t> {
             }));
         }
         let field_name = *names.by_cell.entry(value).or_insert_with(|| {
-            let name = cells.value(value).words();
+            let name = cells.value(value).to_prose();
             let name = name.trim().trim_start_matches(':');
             FieldName {
                 interned: cells.intern_text(name),

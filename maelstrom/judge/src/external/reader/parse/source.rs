@@ -42,7 +42,7 @@ pub(in crate::external) fn parse(
     let title_lines = encoding::count_line_endings(&chunks.bytes[..start]);
     let (table, _) = chunks.parse_entries(source, notation, start)?;
     Ok(Table {
-        title_lines,
+        skipped_line_count: title_lines,
         ..table
     })
 }

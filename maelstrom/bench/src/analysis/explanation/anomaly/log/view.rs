@@ -55,7 +55,7 @@ impl<'a> LogView<'a> {
 
     /// Describes a send in one sentence.
     pub fn describe_send(&self, records: &Records<'_>, key: &str) -> String {
-        let message_list = list(self.messages.iter().map(|(_, message)| message.words()));
+        let message_list = list(self.messages.iter().map(|(_, message)| message.to_prose()));
         let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
         let action = records.describe_action(
             self.operation,
@@ -73,7 +73,9 @@ impl<'a> LogView<'a> {
 }
 
 /// Returns the keys to which messages were sent.
-pub(in crate::analysis::explanation) fn keys<'a>(records: &Records<'a>) -> BTreeSet<&'a Value> {
+pub(in crate::analysis::explanation) fn sent_keys<'a>(
+    records: &Records<'a>,
+) -> BTreeSet<&'a Value> {
     let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
     let micro_ops = completions.flat_map(|op| op.value.as_seq().unwrap_or_default());
     let keys = micro_ops.filter_map(|micro_op| match micro_op.as_seq()? {
@@ -85,7 +87,7 @@ pub(in crate::analysis::explanation) fn keys<'a>(records: &Records<'a>) -> BTree
 
 /// Returns whether the polls missed the last message of every key. Returns false if the run has fewer than two keys.
 pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
-    let keys = keys(records);
+    let keys = sent_keys(records);
     let is_unpolled = |key: &&Value| {
         // Index 0 holds the highest polled offset, and index 1 holds the highest offset of a sent message.
         let mut max_offsets = [None; 2];

@@ -195,7 +195,7 @@ impl Attack {
                 node,
                 key,
                 is_write: matches!(access, Access::Write(_)),
-                is_isolated: self.isolated_nodes.contains(&node),
+                is_node_isolated: self.isolated_nodes.contains(&node),
                 cause: self.move_id(kind),
             };
             self.schedule(delay, Task::Send(request));

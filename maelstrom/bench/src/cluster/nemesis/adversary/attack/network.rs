@@ -44,7 +44,7 @@ impl Attack {
 
     /// Chooses the nodes to isolate in this round, and records the choice in the history. These nodes are the victim
     /// and possibly a few others, but always a minority.
-    pub(super) fn choose_victims(&mut self, cx: &FaultContext<'_>) {
+    pub(super) fn choose_isolated_nodes(&mut self, cx: &FaultContext<'_>) {
         let mut connected_nodes = self.connected_nodes(cx);
         let previously_isolated = std::mem::take(&mut self.isolated_nodes);
         let last_broadcaster = self.last_broadcaster.take();
@@ -91,7 +91,7 @@ impl Attack {
 
     /// Replaces the current partition with the round's partition.
     pub(super) fn apply_cut(&mut self, cx: &mut FaultContext<'_>) {
-        self.blocked = match self.round.cut {
+        self.blocked_links = match self.round.cut {
             Cut::Victim { .. } => {
                 let isolated_first =
                     [self.isolated_nodes.clone(), self.connected_nodes(cx)].concat();
@@ -100,10 +100,10 @@ impl Attack {
             Cut::RandomLinks => self.choose_random_links(cx),
             Cut::Heal => Blocked::new(),
         };
-        if self.partition.is_some() && !has_blocked_links(&self.blocked) {
+        if self.partition.is_some() && !has_blocked_links(&self.blocked_links) {
             self.record_description("heal", "Healed the network.".to_owned());
         }
-        self.set_partition(&self.blocked.clone(), cx);
+        self.set_partition(&self.blocked_links.clone(), cx);
     }
 
     fn choose_random_links(&mut self, cx: &FaultContext<'_>) -> Blocked {

@@ -49,7 +49,7 @@ impl Attack {
 
     /// Called when a node that is not isolated starts an election. If the round's stall is a `Stall::AtCandidacy`, the
     /// first election starts the stall and the second election ends it. Elections do not affect a `Stall::Timed`.
-    pub(super) fn advance_stall(&mut self) {
+    pub(super) fn update_stall_on_election(&mut self) {
         let round = self.round.number;
         match (self.stall, self.round.stall) {
             (StallState::WaitingForCandidacy, _) => {
@@ -95,7 +95,7 @@ impl Attack {
         let mut faults = cx.faults.borrow_mut();
         let [stall_start, now] = [stall_start, self.now].map(|at| faults.network_time(at));
         let is_cut = |src: EndpointId, dest: EndpointId| {
-            let senders = self.blocked.get(&dest.index());
+            let senders = self.blocked_links.get(&dest.index());
             senders.is_some_and(|senders| senders.contains(&src.index()))
         };
         faults.dropped().deliver_late(|dropped| {
@@ -107,6 +107,6 @@ impl Attack {
             "stall",
             "Delivered the messages that were held back.".to_owned(),
         );
-        self.set_partition(&self.blocked.clone(), cx);
+        self.set_partition(&self.blocked_links.clone(), cx);
     }
 }

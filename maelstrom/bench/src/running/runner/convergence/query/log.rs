@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use super::{Discrepancy, Query, holder_clause, parse_array, parse_integer};
+use super::{Discrepancy, Query, describe_holder, parse_array, parse_integer};
 use crate::edn::Value;
 use crate::history::Operation;
 
@@ -117,7 +117,7 @@ impl Query for LogQuery {
         let mut all_progress = self.progress_by_node.iter();
         // Look for another node that did return the message.
         let holder = all_progress.find(|(_, progress)| !progress.missing.contains(first));
-        let (kind, holder_clause) = holder_clause(holder.map(|(holder, _)| &names[*holder]));
+        let (kind, holder_clause) = describe_holder(holder.map(|(holder, _)| &names[*holder]));
         Some(Discrepancy {
             kind,
             count: missing.len() as u64,

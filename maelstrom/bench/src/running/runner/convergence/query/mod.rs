@@ -91,7 +91,7 @@ fn txn_read_value(reply: &Json, key: i64) -> Option<&Json> {
 
 /// Describes a value that some node lacks. `holder` is another node that has the value, or `None` if no node has it.
 /// Returns the kind of warning, and a phrase for the warning's text.
-fn holder_clause(holder: Option<&String>) -> (WarningKind, String) {
+fn describe_holder(holder: Option<&String>) -> (WarningKind, String) {
     match holder {
         Some(holder) => (WarningKind::Stuck, format!("{holder} had it")),
         None => (WarningKind::LostValues, "no node had it".to_owned()),

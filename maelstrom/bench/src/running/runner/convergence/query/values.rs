@@ -7,7 +7,8 @@ use glomers::ErrorCode;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Discrepancy, Query, holder_clause, parse_array, parse_integer, read_txn_request, txn_read_value,
+    Discrepancy, Query, describe_holder, parse_array, parse_integer, read_txn_request,
+    txn_read_value,
 };
 use crate::history::Operation;
 use crate::runner::WarningKind;
@@ -156,7 +157,7 @@ impl Query for ValuesQuery {
         };
         let lost_position = missing.iter().find(|position| holder(position).is_none());
         let position = lost_position.or(missing.first())?;
-        let (mut kind, holder_clause) = holder_clause(holder(position));
+        let (mut kind, holder_clause) = describe_holder(holder(position));
         let AckedWrite { key, value, writer } = self.acked_writes[*position];
         let (name, writer) = (&names[node], &names[writer]);
         let text = match self.read_kind {

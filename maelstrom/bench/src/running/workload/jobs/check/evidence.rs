@@ -130,14 +130,14 @@ impl Faults {
                 "delays" | "latency spike" => MAX_MESSAGE_DELAY,
                 _ => Duration::ZERO,
             };
-            fault.hits(node) && fault.overlaps(from.saturating_sub(delay), to)
+            fault.affects(node) && fault.overlaps(from.saturating_sub(delay), to)
         })
     }
 
     /// Returns whether the node was killed after `from`. A killed node forgets which jobs it has executed.
     pub fn was_killed_since(&self, node: &str, from: Duration) -> bool {
         let mut kills = self.0.iter().filter(|fault| fault.name == "kill");
-        kills.any(|kill| kill.hits(node) && kill.from >= from)
+        kills.any(|kill| kill.affects(node) && kill.from >= from)
     }
 
     /// Returns every change in a node's speed as `(time, node, new slowness factor)`. The node's service times are

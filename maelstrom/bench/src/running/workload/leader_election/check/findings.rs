@@ -136,7 +136,7 @@ pub(super) fn report_final_disagreement(
         if !final_replies.contains_key(node) {
             let completion = history.completion(op);
             let error = completion.and_then(|completion| completion.error.as_deref());
-            let error = error.map_or("no answer".to_owned(), Value::words);
+            let error = error.map_or("no answer".to_owned(), Value::to_prose);
             examples.push(example_at(
                 op,
                 &format!("{node} reported no leader: {error}"),

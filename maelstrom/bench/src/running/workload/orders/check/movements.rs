@@ -35,7 +35,7 @@ impl RunningTotal {
 /// What a running total counts. Restocks and sales are counted in units of the product. `PossibleOrders` and
 /// `CertainOrders` count how many accepted orders include the product.
 #[derive(Clone, Copy)]
-pub(super) enum Quantity {
+pub(super) enum TotalKind {
     PossibleRestocks,
     CertainRestocks,
     PossibleSales,
@@ -48,7 +48,7 @@ pub(super) enum Quantity {
     RejectedDemand,
 }
 
-/// The running total of each [`Quantity`] for one product.
+/// The running total of each [`TotalKind`] for one product.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StockTotals([RunningTotal; 8]);
 
@@ -56,7 +56,7 @@ impl StockTotals {
     /// Computes the running totals for every product.
     pub fn per_product<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockTotals> {
         let mut changes: BTreeMap<&str, [Vec<(HistoryIndex, i64)>; 8]> = BTreeMap::new();
-        let mut add_change = |product, kind: Quantity, position: Option<HistoryIndex>, change| {
+        let mut add_change = |product, kind: TotalKind, position: Option<HistoryIndex>, change| {
             let changes: &mut [Vec<_>; 8] = changes.entry(product).or_default();
             changes[kind as usize].extend(position.map(|position| (position, change)));
         };
@@ -68,11 +68,11 @@ impl StockTotals {
             );
             add_change(
                 product,
-                Quantity::PossibleRestocks,
+                TotalKind::PossibleRestocks,
                 first_invocation,
                 quantity,
             );
-            add_change(product, Quantity::CertainRestocks, first_reply, quantity);
+            add_change(product, TotalKind::CertainRestocks, first_reply, quantity);
         }
         for order in ledger.orders.values() {
             let first_invocation = order.attempts.earliest_effect_index();
@@ -82,12 +82,12 @@ impl StockTotals {
                 .decision_index(Decision::Rejected)
                 .filter(|_| first_invocation.is_some());
             for &Line { product, quantity } in &order.lines {
-                add_change(product, Quantity::PossibleSales, possible_since, quantity);
-                add_change(product, Quantity::CertainSales, certain_since, quantity);
-                add_change(product, Quantity::PossibleOrders, possible_since, 1);
-                add_change(product, Quantity::CertainOrders, certain_since, 1);
-                add_change(product, Quantity::Demand, first_invocation, quantity);
-                add_change(product, Quantity::RejectedDemand, rejected_since, quantity);
+                add_change(product, TotalKind::PossibleSales, possible_since, quantity);
+                add_change(product, TotalKind::CertainSales, certain_since, quantity);
+                add_change(product, TotalKind::PossibleOrders, possible_since, 1);
+                add_change(product, TotalKind::CertainOrders, certain_since, 1);
+                add_change(product, TotalKind::Demand, first_invocation, quantity);
+                add_change(product, TotalKind::RejectedDemand, rejected_since, quantity);
             }
         }
         let totals = changes.into_iter();
@@ -102,17 +102,17 @@ impl StockTotals {
     }
 
     /// Returns the running total for `kind` just before the history entry at `index`.
-    pub fn total_before(&self, index: HistoryIndex, kind: Quantity) -> i64 {
+    pub fn total_before(&self, index: HistoryIndex, kind: TotalKind) -> i64 {
         self.0[kind as usize].total_before(index)
     }
 
     /// Returns the minimum and maximum stock that a read can return.
     fn stock_bounds(&self, read: &CompletedRead<'_>) -> (i64, i64) {
         let (start, end) = (read.invocation.index, read.completion.index);
-        let min = self.total_before(start, Quantity::CertainRestocks)
-            - self.total_before(end, Quantity::PossibleSales);
-        let max = self.total_before(end, Quantity::PossibleRestocks)
-            - self.total_before(start, Quantity::CertainSales);
+        let min = self.total_before(start, TotalKind::CertainRestocks)
+            - self.total_before(end, TotalKind::PossibleSales);
+        let max = self.total_before(end, TotalKind::PossibleRestocks)
+            - self.total_before(start, TotalKind::CertainSales);
         (min.max(0), max)
     }
 
@@ -125,10 +125,10 @@ impl StockTotals {
         end: HistoryIndex,
         own_quantity: i64,
     ) -> i64 {
-        let competing_demand = self.total_before(end, Quantity::Demand)
-            - self.total_before(start, Quantity::RejectedDemand)
+        let competing_demand = self.total_before(end, TotalKind::Demand)
+            - self.total_before(start, TotalKind::RejectedDemand)
             - own_quantity;
-        self.total_before(start, Quantity::CertainRestocks) - competing_demand
+        self.total_before(start, TotalKind::CertainRestocks) - competing_demand
     }
 
     /// Returns the bounds on a product's statistics, which clients read at the end of a run. There are two counters:
@@ -143,8 +143,12 @@ impl StockTotals {
             )
         };
         [
-            bounds("orders", Quantity::CertainOrders, Quantity::PossibleOrders),
-            bounds("sold", Quantity::CertainSales, Quantity::PossibleSales),
+            bounds(
+                "orders",
+                TotalKind::CertainOrders,
+                TotalKind::PossibleOrders,
+            ),
+            bounds("sold", TotalKind::CertainSales, TotalKind::PossibleSales),
         ]
     }
 }

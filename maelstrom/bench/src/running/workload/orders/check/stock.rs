@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::CATALOG;
 use super::ledger::{Decision, HistoryIndex, Ledger, Line, Order};
-use super::movements::{Quantity, StockTotals};
+use super::movements::{StockTotals, TotalKind};
 use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::workload::findings::string_field;
 
@@ -87,8 +87,8 @@ pub(super) fn report_oversold(
         let product_totals = &totals_by_product[product];
         // Use `index + 1` so that `sold` includes this order.
         let (sold, restocked) = (
-            product_totals.total_before(index + 1, Quantity::CertainSales),
-            product_totals.total_before(index, Quantity::PossibleRestocks),
+            product_totals.total_before(index + 1, TotalKind::CertainSales),
+            product_totals.total_before(index, TotalKind::PossibleRestocks),
         );
         if sold > restocked && !examples.contains_key(product) {
             let mut text = format!(

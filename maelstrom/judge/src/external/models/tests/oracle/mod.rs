@@ -19,7 +19,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::check::Verdict;
-use crate::check::tests::cases;
+use crate::check::tests::case_count_from_env;
 use crate::external::models::{Checker, Keys, MODELS, NamedModel, Options};
 use crate::history::{Kind, Transcript};
 
@@ -174,7 +174,7 @@ fn oracle(model: &str) -> Oracle {
 /// Generates cases for a data model, parses and checks each history, and asserts that the checker's
 /// verdict matches the oracle's verdict.
 fn compare_with_oracle(model: &NamedModel, default_case_count: u64) {
-    let case_count = cases(default_case_count) as usize;
+    let case_count = case_count_from_env(default_case_count) as usize;
     let (generate, combinations) = (oracle(model.name), settings::combinations(model));
     let mut verdict_counts: BTreeMap<Verdict, usize> = BTreeMap::new();
     for seed in 0..combinations.len() + case_count {
