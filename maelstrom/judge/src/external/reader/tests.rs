@@ -270,11 +270,10 @@ fn named_clients_are_given_numbers() {
 
 #[test]
 fn entries_are_sorted_by_index_unless_indices_repeat() {
-    let mut reversed_lines: Vec<&str> = EDN.lines().rev().collect();
+    let reversed_lines: Vec<&str> = EDN.lines().rev().collect();
     assert_eq!(to_edn_lines(&read(&reversed_lines.concat()).unwrap()), EDN);
     // If a file contains two histories, each index occurs twice. The reader then keeps the entries
     // in file order and renumbers them.
-    reversed_lines.extend(EDN.lines());
     let doubled_history = read(&[EDN, EDN].concat()).unwrap();
     let indices: Vec<_> = doubled_history.iter().map(|op| op.index).collect();
     assert_eq!(indices, [0, 1, 2, 3]);

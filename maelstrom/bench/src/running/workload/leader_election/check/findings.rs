@@ -156,20 +156,5 @@ pub(super) fn report_final_disagreement(
         let text = descriptions.collect::<Vec<_>>().join("; ");
         examples.push(Example::new(text, operations.collect::<Vec<_>>()));
     }
-    for (leader, replies) in &by_leader {
-        let dissenting_reply = final_replies.get(leader).filter(|reply| !reply.is_claim());
-        if let Some(reply) = dissenting_reply.filter(|_| by_leader.len() == 1) {
-            let text = format!(
-                "{} named {leader}, but {leader} named {} ({})",
-                replies[0].node,
-                reply.leader,
-                cite_without_process(reply.completion)
-            );
-            examples.push(Example::new(
-                text,
-                vec![replies[0].completion.index, reply.completion.index],
-            ));
-        }
-    }
     CATALOG.report(findings, "no-agreement", examples);
 }
