@@ -1,4 +1,4 @@
-//! Public items that are kept for backward compatibility. Neither the lesson nor the binary uses them.
+//! Public items that are kept for backward compatibility. Neither the lesson (`README.md`) nor the binary uses them.
 //!
 //! Adding a variant to [`Strategy`] would break callers that match on it exhaustively. New strategies are therefore
 //! added only to [`Variant`].
@@ -22,7 +22,7 @@ pub enum Strategy {
     Tree,
     /// Collect values for 200 ms and send them as a batch.
     Batches,
-    /// Send each batch so that it reaches the hub just before the hub forwards its next batch.
+    /// Schedule each batch to arrive at the hub just before the hub sends its own batch.
     Timed,
     /// Gossip in rounds, with no separate acknowledgements and no fixed hub.
     Rounds,

@@ -1,4 +1,4 @@
-//! The `broadcast` binary. It runs one of the lesson's steps, the one-file solution or the hardened (final) solution.
+//! The `broadcast` binary. It runs an intermediate step of the lesson in `README.md`, or a complete solution.
 
 use std::process::ExitCode;
 
@@ -9,7 +9,7 @@ use glomers::run;
 /// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
 #[derive(Parser)]
 struct Arguments {
-    /// Which lesson step or solution to run. The default, `rounds`, is the hardened solution.
+    /// Which lesson step or solution to run. The default, `rounds`, is the final solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
     strategy: Variant,
     /// The trade-off between message count and latency. Applies only to --strategy rounds.

@@ -1,12 +1,12 @@
 //! Broadcast in one file, with a star topology, batches and piggybacked acknowledgements.
 //!
 //! The first node is the *hub*, and the others are *leaves*. A leaf sends each new value to the hub at once. The hub
-//! sends every leaf one batch of values per *round*, a fixed interval. A value is thus delayed by at most two network
-//! hops plus one round. A higher load makes the hub's batches larger, but not more frequent.
+//! divides time into *rounds* of fixed length, and sends each leaf one batch of values per round. A value is thus
+//! delayed by at most two network hops plus one round. More load makes the hub's batches larger, not more frequent.
 //!
 //! Each node keeps a *log* of the values that it must forward. Nodes exchange only one kind of message, the [`Batch`].
 //! A batch carries all values in the sender's log that the receiver has not acknowledged. It also acknowledges the
-//! values from the receiver's log. If a batch is lost, the next batch carries the same values again.
+//! values that came in the opposite direction. If a batch is lost, the next batch carries the same values again.
 //!
 //! This design tolerates partitions and lost, duplicated or reordered messages. It does not tolerate a crash, because
 //! values are stored only in memory. While the hub is unreachable, each leaf holds on to its new values.
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers::prelude::*;
 
 /// The time between the hub's batches. A longer round saves messages, but challenge 3d limits the latency to 600 ms.
-/// One round and two hops of 100 ms add up to 550 ms, so there is a margin of 50 ms for a busy machine.
+/// One round plus two network hops of 100 ms each takes 550 ms, which leaves a margin of 50 ms for a busy machine.
 const ROUND: Duration = Duration::from_millis(350);
 
 /// The time between a leaf's retries. A longer interval slows recovery from lost messages. If the interval were shorter
@@ -99,7 +99,7 @@ impl Node for Broadcast {
         loop {
             let length = self.log.borrow().len();
             cx.sleep(interval).await;
-            // If a leaf's log grew during the sleep, `broadcast` has already sent a batch.
+            // If a leaf's log grew during the sleep, `broadcast` has already sent a batch, so skip the retry.
             if is_hub(cx) || self.log.borrow().len() == length {
                 self.flush(cx);
             }
@@ -140,7 +140,7 @@ impl Broadcast {
     fn receive(&self, batch: Batch, cx: &Context) {
         let mut links = self.links.borrow_mut();
         let link = links.entry(cx.sender().into()).or_default();
-        // A batch starts within the part of the log that we already have, so we miss no values.
+        // A batch starts no later than the position we last acknowledged, so it never leaves a gap.
         // `max` keeps a delayed batch from moving the counts backward.
         link.received = link.received.max(batch.end);
         link.acked = link.acked.max(batch.ack);

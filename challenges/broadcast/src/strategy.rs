@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order in which the lesson presents them.
+//! The choices for the `--strategy` option, in the order in which the lesson presents them.
 
 use std::time::Duration;
 
@@ -15,15 +15,15 @@ use crate::steps::timed::Timed;
 use crate::steps::tree::Tree;
 use crate::{Broadcast, Windows, simple};
 
-/// The interval between batches in the `batches` step. A value takes two hops of 100 ms each, and waits up to 200 ms
-/// before each hop. It therefore reaches all nodes within the 600 ms limit of challenge 3d.
+/// The interval between batches in the `batches` step. A broadcast value travels two hops of 100 ms each, and waits up
+/// to 200 ms before each hop. It therefore reaches all nodes within 600 ms, the limit in Fly.io's challenge 3d.
 const BATCH_WINDOW: Duration = Duration::from_millis(200);
 
-/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
+/// A choice for `--strategy`: a step of the lesson, or one of the two solutions (`simple` and `rounds`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
 pub enum Variant {
-    /// Send each value to all neighbors once. Wrong: a lost message loses the value.
+    /// Send each value to all neighbors once. Incorrect if messages are lost.
     Flood,
     /// Retry each message until it is acknowledged.
     Retry,

@@ -5,12 +5,12 @@
 //! that count is the node's *version*. Each message covers an interval of the sender's versions. For each item that was
 //! added in that interval, the message either *carries* the item itself, or only *lists* the item's number.
 //!
-//! The receiver holds a version *in full* once it has all items that the sender had at that version. It reports the
-//! latest such version, called the *base*, so later messages need to cover only newer changes. The size of a message
-//! therefore depends on what has changed, not on the number of nodes. The design follows Almeida, Shoker and Baquero,
-//! "Delta state replicated data types" (2018), section 6.
+//! The receiver holds a version *in full* once it has all items that the sender had at that version. The latest such
+//! version is called the *base*. The receiver reports its base to the sender, so later messages need to cover only
+//! newer changes. The size of a message therefore depends on what has changed, not on the number of nodes. The design
+//! follows Almeida, Shoker and Baquero, "Delta state replicated data types" (2018), section 6.
 //!
-//! A base is valid only until either node restarts. The first message after a restart begins at version 0, so it covers
+//! A restart of either node invalidates the base. The first message after a restart begins at version 0, so it covers
 //! everything.
 
 use serde::{Deserialize, Serialize};
@@ -39,24 +39,26 @@ impl From<Interval> for (u64, u64) {
     }
 }
 
-/// Tracks how much of this node's logs a peer holds. A `Vector` represents a set of items: it maps each origin to the
-/// highest item number in the set.
+/// Tracks how much of this node's logs a peer holds. A `Vector` represents a set of items compactly, by storing only
+/// the highest item number for each origin.
 #[derive(Debug, Default)]
 pub(crate) struct SendState {
     /// The latest version that the peer has acknowledged holding in full.
     pub(crate) acked_version: u64,
-    /// The version that the peer will hold in full once all in-flight messages have arrived.
+    /// All changes up to this version have been sent to the peer, but some may not have arrived yet.
     pub(crate) sent_version: u64,
-    /// This node's version when it last scanned its logs and found nothing to send to the peer. The next scan can skip
-    /// all items up to this version, because the peer either sent them itself or receives them by another route.
+    /// The version at which this node last scanned its logs and found nothing to send to the peer. The next scan can
+    /// skip all items up to this version. Each of those items either came from the peer or reaches the peer by another
+    /// route.
     pub(crate) scanned_version: u64,
-    /// The items that the peer is known to hold because it sent or listed them. Only items added after `acked_version`
-    /// are tracked.
+    /// The items that the peer has carried or listed in its own messages, and therefore holds. Items are dropped from
+    /// this set once `acked_version` covers them.
     pub(crate) reported_items: Vector,
-    /// The items that are in flight to the peer. Only items added after `sent_version` are tracked.
+    /// The items that have been sent to the peer but are newer than `sent_version`. For example, if only some of the
+    /// new items fit into a message, `sent_version` stays the same and the sent items are recorded here.
     pub(crate) in_flight: Vector,
-    /// Whether the peer may have missed items that other nodes sent to it directly. If so, this node must send those
-    /// items too.
+    /// Whether the peer may have missed *direct* items, which their origin sends straight to every node. This node
+    /// normally does not relay such items, but must do so if this flag is set.
     pub(crate) may_have_missed_direct_items: bool,
 }
 
@@ -94,8 +96,8 @@ impl SendState {
     }
 
     /// Rewinds to `peer_version`, the base that the peer has just reported. That base can be lower than
-    /// `acked_version`. This happens if a delayed message from before this node's restart reaches the peer, and makes
-    /// the peer reset its base.
+    /// `acked_version`, because the peer resets its base if it receives a delayed message from before this node's
+    /// restart.
     pub(crate) fn rewind_to(&mut self, peer_version: u64) {
         self.acked_version = self.acked_version.min(peer_version);
         self.rewind();
@@ -132,8 +134,8 @@ struct Gap {
     items: Vec<(Origin, u64)>,
 }
 
-/// The maximum number of gaps tracked per peer. Dropping a gap is safe, because this node repairs gaps by asking the
-/// peer for everything since the base.
+/// The maximum number of gaps tracked per peer. It is safe to forget a gap, because this node recovers missing items by
+/// asking the peer for everything since the base.
 const MAX_GAPS: usize = 64;
 
 impl ReceiveState {
@@ -149,7 +151,8 @@ impl ReceiveState {
         self.close_gaps(logs);
     }
 
-    /// Records a gap for items that arrived out of order, in a message without a version interval.
+    /// Records a gap for items that arrived out of order, directly from their origin. Direct messages have no version
+    /// interval, so the gap gets an empty interval.
     pub(crate) fn record_out_of_order(&mut self, items: Vec<(Origin, u64)>) {
         let versions = Interval::default();
         self.gaps.push(Gap { versions, items });
@@ -167,8 +170,8 @@ impl ReceiveState {
             let base = self.base;
             let is_closed = |gap: &Gap| {
                 let Interval { after, upto } = gap.versions;
-                // A gap is closed if the base has reached the end of the gap's interval. It is also closed if the base
-                // has reached the start of the interval and this node holds all of the gap's items.
+                // A gap is closed if its interval is not empty and the base has reached the interval's end. It is also
+                // closed if the base has reached the interval's start and this node holds all of the gap's items.
                 (1..=base).contains(&upto) || after <= base && gap.items.iter().all(is_held)
             };
             let Some(index) = self.gaps.iter().position(is_closed) else {

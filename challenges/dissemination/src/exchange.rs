@@ -1,12 +1,12 @@
 //! Sends items (published values) between the groups of a large cluster, directly from hub to hub.
 //!
 //! The nodes of each group form a star around one node, the group's *hub*. The hubs in turn form a star around the
-//! *root* hub. The node that published an item is the item's *origin*.
+//! *root* hub. The node that published an item is the item's *origin*. Each origin numbers its items consecutively.
 //!
 //! Whenever a hub sends its group's new items to the root, it also sends them directly to the hubs of all other groups.
-//! These direct messages carry only items and are not acknowledged. The root's periodic messages do not repeat the
-//! directly sent items, but they do list the numbers of those items. A hub can therefore detect missing items and
-//! request them from the root.
+//! These direct messages carry only items and are not acknowledged. The root periodically tells the hubs the numbers of
+//! these items, without sending the items again. A hub can therefore detect that it missed an item, and request the
+//! item from the root.
 //!
 //! By default, the first node of a group is its hub. After a failover, the root announces the group's new hub.
 
@@ -19,8 +19,8 @@ use crate::star::{Level, StarNode};
 use crate::vector::Origin;
 
 impl<T: Item> StarNode<T> {
-    /// Sends this group's new items directly to the hubs of the other groups. Skips the upstream hub (`self.hub`,
-    /// normally the root), which already receives the items in an acknowledged message.
+    /// Sends this group's new items directly to the hubs of the other groups. Skips `self.hub`, which is this node's
+    /// parent in the star (normally the root). The parent gets the items in a separate, acknowledged message.
     pub(crate) fn send_group_items_to_hubs(&mut self) {
         let version = self.logs.version();
         let previous_version = std::mem::replace(&mut self.exchange.sent_version, version);
@@ -33,8 +33,7 @@ impl<T: Item> StarNode<T> {
         let mut messages = Vec::new();
         let mut remaining_capacity = 0;
         for origin in changed_origins {
-            // Items are numbered per origin. A `run` is a range of consecutive items, and `upto` is its last item
-            // number.
+            // A `run` is a range of consecutive items from one origin. `upto` means the highest item number in a range.
             let mut sent_upto = self.logs.upto_at(origin, previous_version);
             while let Some(run) = self.logs.read_run(origin, sent_upto, MAX_ITEMS) {
                 sent_upto = run.upto;
@@ -76,9 +75,9 @@ impl<T: Item> StarNode<T> {
         self.exchange.failover_hubs = replacement_hubs;
     }
 
-    /// Returns the current hubs of the groups that have failed over. A group has failed over if any of its nodes other
-    /// than the first node acts as a hub. The list includes only hubs that use this node as their root, and it stays
-    /// empty until a node fails.
+    /// Returns the current hubs of the groups that have failed over. A group has failed over if it has a hub that is
+    /// not its first node. This method considers only the hubs whose root is this node. The list is empty until a node
+    /// fails.
     pub(crate) fn failover_hubs(&self) -> Vec<usize> {
         let follower_hubs = || self.served_peers(Level::Hubs);
         let replacement_hubs = follower_hubs().filter(|&hub| !self.groups.is_first_in_group(hub));
@@ -92,11 +91,11 @@ impl<T: Item> StarNode<T> {
         follower_hubs().filter(is_in_failed_over_group).collect()
     }
 
-    /// Handles items that arrived from node `from`, and marks those that `from` also sends directly to other nodes.
-    /// `items` holds the highest received item number for each origin.
+    /// Called when items arrive from node `from`. Records which of those items `from` also sends directly to other
+    /// nodes. `items` holds the highest received item number for each origin.
     ///
-    /// If `Windows::direct` is set, every node sends its own items directly. Otherwise, only hubs send directly: each
-    /// hub sends its group's items to the other groups.
+    /// If the setting `Windows::direct` is enabled, every node sends its own items directly. Otherwise, only hubs send
+    /// directly: each hub sends its group's items to the other groups.
     pub(crate) fn record_direct_items(&mut self, from: usize, items: &[(Origin, u64)]) {
         let is_sent_directly = |origin: Origin| match self.windows.direct {
             Some(_) => origin.node == from,

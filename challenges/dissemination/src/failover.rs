@@ -1,12 +1,13 @@
-//! Failure detection and failover. The nodes form a star, and the node at its center is the *hub*. This node suspects
-//! an unresponsive peer, and probes it periodically. If that peer was this node's hub, this node chooses a new hub.
+//! Failure detection and failover. The nodes form a star, and the node at its center is the *hub*. The values that the
+//! nodes disseminate are called *items*. If the hub becomes unresponsive, this node chooses a new hub.
 //!
-//! A *probe* is a message that requests an immediate answer. If a peer does not confirm (acknowledge) a message, this
-//! node sends it two probes. If the peer does not confirm those either, it is *suspected* until it confirms a message
-//! again.
+//! A *confirmation* is an acknowledgement, and a *probe* is a message that requests an immediate answer. If a peer does
+//! not confirm a message, this node probes the peer twice. If neither probe is confirmed, the peer is *suspected* until
+//! it confirms a message again. This node may keep probing a suspected peer periodically.
 //!
-//! All nodes have a fixed rank, and higher-ranked nodes are preferred as hubs. A large cluster is divided into groups,
-//! each with its own hub. The highest-ranked of these hubs is the *root*, and serves as the hub of the other hubs.
+//! Each node has a fixed rank, and higher-ranked nodes are preferred as hubs. A node *precedes* all nodes that rank
+//! below it. A large cluster is divided into groups, each with its own hub. The highest-ranked of these hubs is the
+//! *root*, and serves as the hub of the other hubs.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use crate::link::{PeerState, Suspicion};
 use crate::log::Item;
 use crate::star::{StarNode, is_due};
 
-/// How long a confirmation counts as evidence that the hub is reachable.
+/// How long the hub is assumed to be reachable after its latest confirmation.
 const CONFIRMATION_VALID_FOR: Duration = Duration::from_secs(2);
 
 impl<T: Item> StarNode<T> {
@@ -48,6 +49,7 @@ impl<T: Item> StarNode<T> {
                 self.send_probe(candidate, now);
             }
         }
+        // The timetable says when the previous hub sends its messages, so it no longer applies.
         self.discard_timetable();
         self.schedule_send_to_hub(now);
     }
@@ -55,7 +57,7 @@ impl<T: Item> StarNode<T> {
     /// Completes a change of hub, for example after a higher-ranked hub has become reachable again. Sends the new hub
     /// the items that it lacks, and notifies the previous hub.
     pub(crate) fn finish_hub_change(&mut self, previous_hub: usize, now: Instant) {
-        // Treat the unsent items as if they had already been waiting, so that they are sent soon.
+        // Backdate the arrival time of the unsent items. They then appear to have waited already, and are sent soon.
         self.uplink.waiting_since = now.checked_sub(self.assumed_wait_after_reconnect());
         self.send_missing_items(self.hub(), ExpectedReply::Confirmation, now);
         if previous_hub != self.me {
@@ -64,7 +66,8 @@ impl<T: Item> StarNode<T> {
         self.discard_timetable();
     }
 
-    /// Probes this node's hub if the peer `from`, which has just sent a message, appears to have failed over.
+    /// Probes this node's hub if a peer appears to have failed over to another hub. The peer, `from`, has just sent a
+    /// message to this node.
     ///
     /// There are two signs of a failover:
     ///
@@ -92,6 +95,7 @@ impl<T: Item> StarNode<T> {
             && valid_until.is_none_or(|expiry| expiry < now)
             && !link.has_unanswered_probe()
         {
+            // This message requests an immediate answer, so it serves as the probe.
             self.send_missing_items(hub, ExpectedReply::Answer, now);
         }
     }
@@ -110,11 +114,11 @@ impl<T: Item> StarNode<T> {
 
     /// Returns the time at which to probe a suspected peer, or `None` if this node does not probe that peer.
     ///
-    /// This node probes a lower-ranked peer if this node would be that peer's hub. It probes a higher-ranked peer in
-    /// any of three cases:
+    /// A lower-ranked peer is probed if this node would be the peer's hub after a reconnection. A higher-ranked peer is
+    /// probed in any of three cases:
     ///
-    /// - This node has no hub that ranks above it.
-    /// - The peer is the hub of this node's hub, so the peer is evidently alive.
+    /// - This node's hub does not rank above this node.
+    /// - This node's hub uses the peer as its own hub, so the peer is evidently alive.
     /// - This node is acting as the hub of the peer's group.
     pub(crate) fn next_suspect_probe_at(&self, peer: usize) -> Option<Instant> {
         let suspicion = self.links[peer].suspicion()?;

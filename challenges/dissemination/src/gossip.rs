@@ -14,17 +14,17 @@ use crate::vector::Vector;
 /// Serde must tag that enum with a `type` field and write the variant names in snake case.
 ///
 /// A node keeps one log of items per *origin* (the node that published the items). Each change to a node's logs gets
-/// the next *version* number. A message with a header (the `head` field) accounts for every change in an interval of
-/// versions, so the receiver can detect missing items immediately. The sender can therefore repair a loss without
-/// remembering individual messages.
+/// the next *version* number. A message's header (`head`) states which interval of versions the message covers. The
+/// receiver can therefore detect missing items immediately, and the sender does not have to remember individual
+/// messages in order to repair a loss.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Gossip<T> {
     /// The items that this message carries. Each `Run` is a segment of one origin's log.
     #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
     pub(crate) news: Vec<Run<T>>,
-    /// The header, or `None` if the items take a shortcut past the hub that would normally relay them. There are two
-    /// shortcuts: an origin can send directly to all nodes, and a group's hub can send directly to all other hubs.
+    /// The header, or `None` if the items bypass the hub that would normally relay them. That happens when an origin
+    /// sends directly to all nodes, or when a group's hub sends directly to all other hubs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) head: Option<Header>,
 }
@@ -40,8 +40,8 @@ impl<T> Gossip<T> {
 /// The header of a message. It carries the state for loss detection, acknowledgement and timing.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Header {
-    /// The interval of the sender's versions that this message accounts for, if any. Every item that the sender added
-    /// in this interval is in `news`, is listed in `have`, or came from the receiver.
+    /// The interval of the sender's versions that this message covers, if any. Every item that the sender added in this
+    /// interval is in `news`, is listed in `have`, or came from the receiver.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) versions: Option<Interval>,
     /// A version vector of the items that the sender holds but does not include in this message.
@@ -52,15 +52,15 @@ pub(crate) struct Header {
     /// The reply that the sender expects.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) wants: ExpectedReply,
-    /// The index of the sender's current hub, which may be the sender itself.
+    /// The node index of the sender's current hub, which may be the sender itself.
     pub(crate) hub: usize,
     /// How long the oldest item in this message waited at the sender, in milliseconds.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) waited: u64,
     /// The sender's incarnation number, which changes every time the node restarts.
     pub(crate) incarnation: u32,
-    /// The receiver's incarnation number as far as the sender knows, or `None` if the sender has not heard from the
-    /// receiver. Both `seen` and `echo` refer to this incarnation.
+    /// The receiver's last known incarnation number, or `None` if the sender has not heard from the receiver. Both
+    /// `seen` and `echo` refer to this incarnation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) peer: Option<u32>,
     /// The send timestamp, in milliseconds since the sender started.
@@ -73,12 +73,13 @@ pub(crate) struct Header {
     /// The number of milliseconds until the sender's next round, or `None` if the sender announces no schedule.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) next: Option<u64>,
-    /// The lead time, in milliseconds. A hub sends its group's items to the other hubs this long before each round, so
-    /// the items must reach the hub by then.
+    /// The lead time, in milliseconds. A group's items must reach its hub at least this long before each round, because
+    /// that is when the hub sends them to the other hubs.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) lead: u64,
-    /// The current hubs of the groups that have failed over. A group has *failed over* if a node other than the group's
-    /// first node acts as its hub. The list includes only hubs that use the sender as their root.
+    /// The current hubs of the groups that have failed over. A group's hub is normally its first node, and the group
+    /// has *failed over* if another node acts as the hub. Only the root sends this list. Hubs that follow a different
+    /// root are omitted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) hubs: Vec<usize>,
 }
@@ -91,7 +92,7 @@ pub(crate) enum ExpectedReply {
     Nothing,
     /// An acknowledgement, which can be piggybacked on a later message.
     Confirmation,
-    /// An immediate reply that contains every item that the requesting node is missing.
+    /// An immediate reply with all the items that the requester is missing.
     Answer,
 }
 

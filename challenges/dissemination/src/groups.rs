@@ -1,14 +1,15 @@
 //! Divides the nodes of a cluster into groups. One node in each group, the *hub*, relays the group's messages.
 //!
 //! A small cluster is a single group. A larger cluster of N nodes is divided into about √N groups of about √N
-//! consecutive nodes. No node then exchanges messages with more than about 2√N other nodes.
+//! consecutive nodes. The hubs of these groups in turn use one node, normally node 0, as their own hub. No node then
+//! exchanges messages with more than about 2√N other nodes.
 
 use std::ops::Range;
 
 use crate::Windows;
 
-/// The size of the largest cluster that needs only one hub. With `Windows::balanced`, the hub exchanges two messages
-/// with each node every 385 ms. For 64 nodes, that is about 330 messages per second.
+/// The size of the largest cluster that needs only one hub. With the batching settings of `Windows::balanced`, the hub
+/// exchanges two messages with each node every 385 ms. For 64 nodes, that is about 330 messages per second.
 const MAX_SMALL_CLUSTER_SIZE: usize = 64;
 
 /// The assignment of nodes to groups. A node is identified by its index in the cluster's node list.
@@ -21,7 +22,7 @@ pub(crate) struct Groups {
 
 impl Groups {
     /// Divides `node_count` nodes into groups. `windows` holds the batching settings. If `windows.direct` is set, nodes
-    /// send directly to each other, and the hub only repairs losses. A cluster of any size is then a single group.
+    /// send directly to each other, and the hub only resends lost data. A cluster of any size is then a single group.
     pub(crate) fn new(node_count: usize, windows: Windows) -> Self {
         let is_single_group = node_count <= MAX_SMALL_CLUSTER_SIZE || windows.direct.is_some();
         let group_size = if is_single_group {
@@ -91,8 +92,8 @@ impl Groups {
         }
     }
 
-    /// Returns whether `a` precedes `b` in the order of succession for hubs. Nodes are compared first by their position
-    /// within their group, and then by group number.
+    /// Returns whether `a` precedes `b` in the *order of succession*, which determines the node that replaces a failed
+    /// hub. Nodes are compared first by their position within their group, and then by group number.
     pub(crate) fn precedes(&self, a: usize, b: usize) -> bool {
         self.rank(a) < self.rank(b)
     }
@@ -156,8 +157,8 @@ mod tests {
     fn hub_candidates_start_with_own_group() {
         let groups = groups_for(100);
         assert_eq!(Vec::from_iter(groups.candidates(30)), [0, 10, 20]);
-        // The candidates for node 22 are nodes 20 and 21, the first nodes of the 9 other groups, the second nodes of
-        // those 9 groups, and nodes 2 and 12.
+        // Node 22 is third in its group. It is preceded by nodes 20 and 21 in its own group, by the first two nodes in
+        // each of the 9 other groups, and by the third nodes of groups 0 and 1.
         assert_eq!(Vec::from_iter(groups.candidates(22)).len(), 2 + 9 + 9 + 2);
         let preferred = groups.candidates(22).take(5);
         assert_eq!(Vec::from_iter(preferred), [20, 21, 0, 10, 30]);

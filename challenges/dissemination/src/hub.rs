@@ -2,24 +2,27 @@
 //! node *follows* its hub. A hub *serves* its followers by sending them periodic batches of items, called *rounds*.
 //!
 //! Nodes choose their hubs without coordination. A cluster consists of one or more groups of nodes, and all nodes are
-//! ranked in one fixed order. A node's hub is the first reachable node in its group. Every node decides for itself
-//! which nodes are reachable (see [`crate::failover`]). A node that appears unreachable is *suspected*. Nodes that can
-//! reach each other soon agree on a hub, even during a partition.
+//! ranked in one fixed order. Node n0 ranks highest. A node *precedes* all nodes that rank below it. A node's hub is
+//! the highest-ranked reachable node in its group. Every node decides for itself which nodes are reachable (see
+//! [`crate::failover`]). A node that appears unreachable is *suspected*. Nodes that can reach each other soon agree on
+//! a hub, even during a partition.
 //!
-//! If there are several groups, the hubs form a second star. Its center is the *root*, the earliest reachable hub in
-//! the order. The other hubs follow the root, and the root follows no other node.
+//! If there are several groups, the hubs form a second star. The center of that star is the *root*, the highest-ranked
+//! reachable hub. The other hubs follow the root, and the root follows no other node.
 //!
-//! A node therefore normally follows an earlier node in the order. The exception arises when nodes disagree about
+//! A node therefore normally chooses a preceding node as its hub. The exception arises when nodes disagree about
 //! reachability. For example, suppose that n1 cannot reach n0, but n2 can reach both n0 and n1. Then n1 may follow n2,
-//! which is called a *bridge*. The bridge serves n1 and keeps following n0, so it joins two stars. With or without a
-//! bridge, a node's chain of hubs leads to an earlier node, so hubs never form a cycle.
+//! which is called a *bridge*. The bridge serves n1 and keeps following n0, so it joins two stars.
+//!
+//! Hubs never form a cycle. A node follows either a higher-ranked node, or a bridge to a higher-ranked node. The chain
+//! of hubs therefore always leads to a higher rank.
 
 use crate::log::Item;
 use crate::star::{Level, StarNode};
 
 impl<T: Item> StarNode<T> {
-    /// Returns the hub that this node follows. The root returns its own index. A node is the root if it can reach
-    /// neither a preceding node nor a bridge.
+    /// Returns the hub that this node follows. If this node can reach neither a preceding node nor a bridge, it is the
+    /// root, and the result is its own index.
     pub(crate) fn hub(&self) -> usize {
         self.hub
     }
@@ -40,14 +43,14 @@ impl<T: Item> StarNode<T> {
         let was_hub = self.is_hub();
         self.hub = hub;
         if self.is_hub() && !was_hub {
-            // This node has just become a hub, so from now on it sends new items directly to the other hubs. Mark the
-            // older items as sent: they reach the other hubs through this node's own hub.
+            // This node has just become the hub of its group, so from now on it sends new items directly to the other
+            // hubs. Mark the older items as already sent, because the root relays them to those hubs.
             self.exchange.sent_version = self.logs.version();
         }
         let direct_upto = self.logs.direct_upto(self.origin);
         if hub != self.me && direct_upto > 0 {
-            // This node has already sent its first `direct_upto` items directly to every node. Mark them as in flight,
-            // so that they are not sent to the new hub again.
+            // This node has already sent its first `direct_upto` items directly to every node, bypassing the star. Mark
+            // them as in flight, so that the new hub does not get them twice.
             self.links[hub]
                 .outgoing
                 .in_flight
@@ -66,9 +69,9 @@ impl<T: Item> StarNode<T> {
         self.groups.has_multiple_groups() && self.is_hub() && self.hub != self.me
     }
 
-    /// Returns whether this node can use the peer as a bridge. The peer must be reachable and must come after this node
-    /// in the order. The peer's hub must come before this node, and this node must suspect that hub. Finally, the peer
-    /// must have named that hub in a message that arrived after the suspicion began.
+    /// Returns whether this node can use the peer as a bridge. The peer must be reachable and must rank below this
+    /// node. The peer's hub must rank above this node, and this node must suspect that hub. Finally, the peer must
+    /// still follow that hub, according to a message that arrived after the suspicion began.
     fn is_bridge(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let hub = self.hub_of(peer);
@@ -97,8 +100,8 @@ impl<T: Item> StarNode<T> {
     /// `Level::Hubs` selects the peers in other groups.
     pub(crate) fn served_peers(&self, level: Level) -> Box<dyn Iterator<Item = usize> + '_> {
         let is_served = move |peer: &usize| *peer != self.me && self.serves(*peer);
-        // A node that is not a hub serves only the peers that have reported following it. All such peers have link
-        // state, so they are in `known_peers`.
+        // An ordinary node (not a hub) serves a peer only if the peer has named this node as its hub. This node has
+        // heard from every such peer, so it only needs to search `known_peers`.
         let known_peers = self.links.peers_with_link_state();
         let known_peers = known_peers.filter(move |&peer| self.level_of(peer) == level);
         match level {
@@ -106,8 +109,8 @@ impl<T: Item> StarNode<T> {
                 Box::new(self.groups.nodes_in_group_of(self.me).filter(is_served))
             }
             Level::Hubs if self.hub == self.me => {
-                // This node is the root. Its candidates are the known peers plus the first node of every other group
-                // (that group's default hub). Remove the first nodes from `known_peers` to avoid duplicates.
+                // This node is the root. It may serve the known peers and the first node of every other group (that
+                // group's default hub). Remove the first nodes from `known_peers` to avoid duplicates.
                 let known_peers =
                     known_peers.filter(move |&peer| !self.groups.is_first_in_group(peer));
                 let first_nodes = self.groups.first_nodes();
@@ -128,8 +131,9 @@ impl<T: Item> StarNode<T> {
         peer == self.hub() || self.serves(peer)
     }
 
-    /// Returns whether this node would serve the peer if the peer were reachable. A node serves its followers. A hub
-    /// also serves the followers of a hub that it suspects, because those peers may not have noticed the failure yet.
+    /// Returns whether this node would serve the peer if the peer were reachable. A node serves its followers. If this
+    /// node is a hub and suspects another hub, it also serves that hub's followers, because they may not have noticed
+    /// the failure yet.
     pub(crate) fn is_responsible_for(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let hub = self.hub_of(peer);

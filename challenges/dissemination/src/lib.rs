@@ -46,30 +46,30 @@
 //! # How it works
 //!
 //! * Each publishing node, or *origin*, numbers its items and appends them to a log. Every node keeps a replica of
-//!   every origin's log. One item number per origin is therefore enough to describe what a node holds. These numbers
-//!   form a [`Vector`].
-//! * A node also numbers the changes to its logs, and calls these numbers *versions*. A message describes only what has
-//!   changed since a version that the receiver already has.
-//! * Items travel over a star. Each node sends its items to a central node, the *hub*, which forwards them to all nodes
-//!   in batches called *rounds*. The hub sends a round as soon as it has something to send, but keeps its rounds at
-//!   least [`Windows::round`] apart.
+//!   every origin's log. A single item number is enough to say how much of a log a replica holds. A node's numbers for
+//!   all origins form a [`Vector`].
+//! * Each change to a node's logs gets a sequence number, called a *version*. A message describes only what has changed
+//!   since a version that the receiver already has.
+//! * The topology is a star. Each node sends its items to a central node, the *hub*, which forwards them to all nodes
+//!   in batches called *rounds*. The hub starts a round as soon as it has something to send, but it waits at least
+//!   [`Windows::round`] between rounds.
 //! * The hub announces the time of its next round, and nodes schedule their messages to arrive just before that time.
 //! * Every message states which versions it covers. A gap in the versions reveals a lost message, and the receiver then
 //!   requests the missing items.
 //! * Every message also echoes the latest timestamp that its sender has received from the recipient. The echo
-//!   acknowledges all messages up to that timestamp.
-//! * When a link goes idle, a node sends one final acknowledgement. In a cluster with several groups (see below), the
-//!   hub must answer that acknowledgement. A missing answer reveals that the hub is dead.
+//!   acknowledges all of the recipient's messages up to that timestamp.
 //! * If a node cannot reach the hub, it fails over to the next node in the cluster's node list.
 //! * A cluster of more than 64 nodes is divided into groups, each with its own hub. The hubs exchange the items
 //!   that their groups have published.
+//! * When a link goes idle, a node sends one final acknowledgement. In a cluster with several groups, the hub must
+//!   reply to that acknowledgement, so that the node can detect a dead hub.
 //!
 //! # Modules
 //!
 //! Each module depends only on the modules listed before it:
 //!
-//! 1. Data: `vector` (version vectors), `log` (ranges of items), `logs` (a node's storage), `delta` (delta intervals),
-//!    `gossip` (the message).
+//! 1. Data: `vector` (version vectors), `log` (ranges of items), `logs` (a node's storage), `delta` (the changes
+//!    between two versions), `gossip` (the message).
 //! 2. Peers: `groups` (group membership), `rtt` (round-trip times), `link` (per-peer state), `timers` (deadlines),
 //!    `timetable` (the hub's schedule).
 //! 3. The state machine: `star` (state), `hub` (hub selection), `pace` (round scheduling), `send` (message
@@ -118,9 +118,9 @@ pub struct Windows {
     /// this interval plus two network hops (three hops in a cluster of more than 64 nodes). A round costs one message
     /// per node.
     pub round: Duration,
-    /// If set, a node waits this long and then sends its new items directly to all other nodes. An item then arrives in
-    /// one hop but costs one message per node. Rounds serve only to repair losses. If `None`, all items travel through
-    /// the hub.
+    /// If set, a node collects its new items for this long, and then sends them directly to all other nodes. In this
+    /// mode, an item arrives in one hop but costs one message per node, and rounds serve only to repair losses. If
+    /// `None`, all items travel through the hub.
     pub direct: Option<Duration>,
 }
 
@@ -133,21 +133,21 @@ impl Windows {
         }
     }
 
-    /// Returns the windows that send the fewest messages and still deliver within 2 seconds, at 100 ms per hop. With
-    /// rounds every 1.4 s and two hops, the maximum latency is 1.6 s and the median is 0.9 s.
+    /// Returns the preset that needs the fewest messages. It is designed for a latency limit of 2 s, at 100 ms per hop.
+    /// With rounds every 1.4 s and two hops, the maximum latency is 1.6 s and the median is 0.9 s.
     pub const fn frugal() -> Self {
         Self::every(Duration::from_millis(1400))
     }
 
-    /// Returns windows that use few messages and deliver within 600 ms, at 100 ms per hop. With rounds every 385 ms and
-    /// two hops, the maximum latency is 585 ms. A longer interval would leave less than 15 ms for scheduling delays. A
-    /// shorter interval would cost about 0.2% more messages per millisecond saved.
+    /// Returns a preset that needs few messages and delivers items within 600 ms, at 100 ms per hop. With rounds every
+    /// 385 ms and two hops, the maximum latency is 585 ms. A longer interval would leave less than 15 ms for scheduling
+    /// delays. Shortening the interval by 1 ms would increase the number of messages by about 0.2%.
     pub const fn balanced() -> Self {
         Self::every(Duration::from_millis(385))
     }
 
-    /// Returns windows that deliver within one hop plus 8 ms. Nodes send their items directly, and rounds serve only to
-    /// repair losses.
+    /// Returns a preset that delivers items within one network hop plus 8 ms. Nodes send their items directly, and
+    /// rounds serve only to repair losses.
     pub const fn swift() -> Self {
         Self {
             round: Duration::from_secs(2),
@@ -186,8 +186,8 @@ impl<T: Item> Dissemination<T> {
     }
 
     /// Handles a message from another node, and returns the items that are new to this node. Each item is returned
-    /// once, in the order in which its origin published it. This node's own items are returned only if it published
-    /// them before a restart.
+    /// once, in the order in which its origin published it. The result normally excludes this node's own items, but it
+    /// can include items that this node published before a restart.
     ///
     /// The message is ignored if `sender` is not another node of the cluster.
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
@@ -230,7 +230,7 @@ impl<T: Item> Dissemination<T> {
 }
 
 /// Returns the index of the node called `name`, or `None` if there is no such node. Node `n3` is usually at index 3, so
-/// this function tries the number in the name before it searches the list.
+/// this function first tries the number in the name as an index. If that fails, it searches the list.
 fn node_index(nodes: &[NodeId], name: &str) -> Option<usize> {
     let has_name = |index: &usize| nodes.get(*index).is_some_and(|node| **node == *name);
     let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());

@@ -4,8 +4,8 @@
 //! by echoing the timestamp. The echo also lets the sender measure the round-trip time. If a confirmation is overdue,
 //! the sender sends a *probe*, which is a message that requests an immediate answer.
 //!
-//! Nodes use the links to replicate *logs* of published items. Nodes form a star around a *hub*, which forwards their
-//! items in periodic batches called *rounds*.
+//! Each node publishes *items* (broadcast values) by appending them to its *log*, and the links replicate these logs.
+//! The nodes form a star around a *hub*, which forwards items in periodic batches called *rounds*.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -26,7 +26,7 @@ pub(crate) struct Link {
     pub(crate) outgoing: SendState,
     /// Tracks which of the peer's items this node already has.
     pub(crate) incoming: ReceiveState,
-    /// The version of this node's logs when the last message to the peer was sent. The version increases whenever the
+    /// The version of this node's logs at the time of the last message to the peer. The version increases whenever the
     /// logs change.
     pub(crate) last_sent_version: u64,
     /// The node that the peer uses as its hub, or `None` if the peer has not reported a hub yet.
@@ -44,7 +44,7 @@ pub(crate) struct Link {
     pub(crate) unconfirmed: Option<UnconfirmedMessages>,
     /// The received messages that this node has not confirmed yet.
     pub(crate) owed_confirmation: Option<OwedConfirmation>,
-    /// Whether the peer is waiting for an immediate answer.
+    /// Whether this node owes the peer an immediate answer, for example to a probe.
     pub(crate) is_answer_owed: bool,
     /// When to request missing items from the peer, or `None` if no request is scheduled.
     pub(crate) repair_request_at: Option<Instant>,
@@ -142,11 +142,12 @@ pub(crate) struct UnconfirmedMessages {
     pub(crate) first_at: Instant,
     /// When the last unconfirmed message was sent.
     pub(crate) last_at: Instant,
-    /// When the confirmation of the first message should arrive, if the peer is this node's hub. A hub sends
-    /// confirmations as part of its rounds. The value is `None` for any other peer, or if the time is unknown.
+    /// When the hub's round should bring the confirmation of the first message. A hub sends its confirmations as part
+    /// of its rounds. The value is `None` if the peer is not this node's hub, or if the time is unknown.
     pub(crate) round_at: Option<Instant>,
-    /// The number of unanswered probes, and the time at which the last probe was sent.
+    /// The number of unanswered probes.
     pub(crate) probe_count: u32,
+    /// When the last probe was sent.
     pub(crate) last_probe_at: Instant,
 }
 
@@ -201,8 +202,8 @@ impl Link {
         self.last_sent_timestamp
     }
 
-    /// Computes a round-trip time in milliseconds from an echoed timestamp. `held_ms` is how long the peer held the
-    /// timestamp before echoing it.
+    /// Computes a round-trip time in milliseconds from an echoed timestamp. `held_ms` is how long the peer waited
+    /// before it echoed the timestamp.
     ///
     /// The peer echoes the same timestamp until it receives a newer message. To avoid duplicate measurements, this
     /// returns `None` if the same or a later timestamp has already been measured.

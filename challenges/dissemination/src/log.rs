@@ -4,8 +4,8 @@
 //! these items form its *log*. Every node holds a prefix of each origin's log, but drops an item once later items from
 //! the same origin supersede it.
 //!
-//! A *run* is a segment of a log that covers a range of sequence numbers. Superseded items are left out, so the
-//! sequence numbers in a run may have gaps.
+//! A *run* is a log segment. It covers a range of sequence numbers. Superseded items are left out, so the sequence
+//! numbers in a run may have gaps.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -40,8 +40,8 @@ struct WireRun<T> {
     origin: Origin,
     after: u64,
     items: Vec<T>,
-    /// The sequence numbers of the items, and the run's `upto`. This is `None` if the run omits no items, because both
-    /// can then be derived from `after`.
+    /// The pair (sequence numbers of the items, last sequence number that the run covers). This is `None` if the run
+    /// has no gaps, because the numbers then simply count up from `after + 1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     numbers: Option<(Vec<u64>, u64)>,
 }

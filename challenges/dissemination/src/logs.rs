@@ -1,5 +1,5 @@
-//! Stores one log of items for each *origin*. An origin is a node that publishes items, and a restarted node counts as
-//! a new origin. Every node holds all logs, so it can send missing items to any other node.
+//! Stores one log of items for each *origin*. An origin is a node that publishes items. A restarted node counts as a
+//! new origin. Every node holds all logs, so it can send missing items to any other node.
 //!
 //! The items of a log are numbered from 1. They are transferred in *runs*, which are contiguous segments of a log. A
 //! run covers the item numbers from `after` (exclusive) to `upto` (inclusive).
@@ -14,25 +14,26 @@ use crate::vector::{Origin, Vector};
 
 use table::{Log, Position, StoredItem, Table};
 
-/// The maximum number of out-of-order runs that are buffered per origin. Further runs are dropped and requested again.
+/// The maximum number of out-of-order runs that are buffered per origin. Excess runs are dropped, and must be requested
+/// again.
 const MAX_OUT_OF_ORDER_RUNS: usize = 64;
 
 /// The logs of all origins.
 ///
-/// Every change to any log increments a counter, the *version*. Messages use the version to refer to a state of this
-/// node's logs.
+/// Every change to any log increments a counter, the *version*. A version therefore identifies one state of this node's
+/// logs, and messages can refer to that state.
 pub(crate) struct Logs<T: Item> {
     logs: Table<T>,
-    /// For each node, the table position of its most recently added log. A node starts a new log whenever it restarts,
-    /// so it can have several logs. `Log::other_incarnation` links the logs of one node into a list.
+    /// For each node, the position in `logs` of its most recently added log. A node starts a new log whenever it
+    /// restarts, so it can have several logs. `Log::other_incarnation` links the logs of one node into a list.
     last_log_by_node: Vec<Option<Position>>,
-    /// The position of the most recently changed log. `Log::prev` and `Log::next` link all logs in the order of their
-    /// last change, and this log is the tail of that list.
+    /// The position of the most recently changed log. This log is the tail of a linked list (`Log::prev` and
+    /// `Log::next`) that holds all logs in the order of their last change.
     last_changed: Option<Position>,
     /// For each origin and key (see [`Item::keys`]), the number of the latest item with that key.
     latest_by_key: BTreeMap<(Origin, T::Key), u64>,
-    /// Maps an origin and an item number to the number of *current* keys in that item. A key stops being current when a
-    /// later item has the same key. An item that loses its last current key is *superseded*, and is dropped.
+    /// For each origin and item number, how many of the item's keys are still *current*. A key is current until a later
+    /// item has the same key. An item that loses its last current key is *superseded*, and is dropped.
     current_key_counts: BTreeMap<(Origin, u64), usize>,
     /// Runs that arrived out of order, keyed by origin and by `Run::after`.
     out_of_order_runs: BTreeMap<(Origin, u64), Run<T>>,
@@ -122,8 +123,8 @@ impl<T: Item> Logs<T> {
             .map(move |position| log(position).origin)
     }
 
-    /// Returns the number of the origin's last item that was sent directly, or 0 if there is none. A *direct* send goes
-    /// straight to the other nodes, instead of being relayed by the hub (the central node).
+    /// Returns the number of the origin's last item that was sent directly, or 0 if there is none. Items normally
+    /// travel through the hub, a central node that relays them. A *direct* send bypasses the hub.
     pub(crate) fn direct_upto(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.direct_upto)
     }
@@ -187,8 +188,8 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Appends a run's new items to the origin's log and to `new_items`. The run must overlap or directly follow the
-    /// log.
+    /// Appends a run's new items to the origin's log and to `new_items`. There must be no gap between the end of the
+    /// log and the start of the run.
     fn append_run(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.upto == 0 {

@@ -1,19 +1,19 @@
 //! Schedules a hub's rounds. Nodes broadcast values, called *items*, through a central node, the *hub*. A *round* is
 //! one batch of messages from the hub to the nodes that it serves.
 //!
-//! Scheduled rounds are normally at least [`Windows::round`] apart. An idle hub starts a round as soon as an item
-//! arrives, so a lone item is not delayed at all. A busy hub sends rounds at a constant interval, and each round
+//! Rounds are normally at least one *round interval* ([`Windows::round`]) apart. An idle hub starts a round as soon as
+//! an item arrives, so a lone item is not delayed at all. A busy hub sends rounds on a fixed schedule, and each round
 //! announces the time of the next round. Each node then delays its items until just before that round.
 //!
-//! A large cluster is divided into groups, each with its own hub. A hub then sends two kinds of round, called *levels*:
-//! rounds to the other hubs, and rounds to its own group. The rounds between hubs all happen at the same time, and form
-//! an *exchange*. One hub, the *root*, announces that time. As soon as the exchange is complete, each hub sends a round
-//! to its own group. An item thus takes three hops, but waits only once, for the exchange.
+//! A large cluster is divided into groups, each with its own hub. A hub then sends rounds at two *levels*: to the other
+//! hubs, and to its own group. All hubs send to each other at the same time, in an *exchange*. One hub, the *root*,
+//! announces the time of the exchange. As soon as the exchange is complete, each hub sends a round to its own group. An
+//! item thus takes three hops (to its hub, to another hub, and to that hub's group), but waits only for the exchange.
 //!
 //! Three rules limit how long an item waits, first at its node and then at the hub:
 //!
-//! * An item is *overdue* if it reaches the hub too late for the round that it was meant for. Its message states how
-//!   long the item waited at its node. When the total wait reaches `Windows::round`, the hub sends an extra round.
+//! * An item is *overdue* if it reaches the hub too late for its intended round. The sender reports how long the item
+//!   has already waited. When the item's total wait reaches the round interval, the hub sends an extra round.
 //! * After a partition heals, the hub forwards the items from the other side within 300 ms.
 //! * While a cluster is starting, messages can take twice as long as usual. To compensate, the hub sends rounds more
 //!   often until the measured latency is steady. The hub does not announce these rounds, so nodes send their items
@@ -37,9 +37,9 @@ const FIRST_ROUND_DELAY: Duration = Duration::from_millis(300);
 /// interval, an item is delivered within 590 ms even if each of its two hops takes 200 ms instead of the usual 100 ms.
 const STARTUP_INTERVAL: Duration = Duration::from_millis(190);
 
-/// The maximum number of rounds that use `STARTUP_INTERVAL`. These rounds take about 1.3 s in total. A non-root hub
-/// allows twice as many rounds. Without a limit, a hub would use the short interval forever on a network whose latency
-/// never becomes steady.
+/// The maximum number of rounds that use `STARTUP_INTERVAL`. With this limit, the startup phase lasts about 1.3 s. A
+/// non-root hub allows twice as many rounds. Without a limit, a hub would use the short interval forever if the latency
+/// never became steady.
 const MAX_STARTUP_ROUNDS: u32 = 6;
 
 /// An overdue item gets no extra round if the next scheduled round is due within this time.
@@ -49,8 +49,8 @@ const OVERDUE_TOLERANCE: Duration = Duration::from_millis(30);
 /// one round.
 const MIN_EXTRA_ROUND_DELAY: Duration = Duration::from_millis(5);
 
-/// The jitter at which a hub stops sending extra rounds for overdue items. With this much jitter, too many items would
-/// be overdue.
+/// A hub sends extra rounds for overdue items only while the network's jitter is below this limit. With more jitter,
+/// too many items would be overdue.
 const EXTRA_ROUND_JITTER_LIMIT: Duration = Duration::from_millis(100);
 
 /// The maximum time that items wait for a round after a partition heals. Nodes reconnect one at a time, so a shorter
@@ -73,7 +73,7 @@ impl<T: Item> StarNode<T> {
             Some(last_round_at) => self
                 .common_round_at(level, last_round_at)
                 .unwrap_or_else(|| last_round_at + self.interval(level)),
-            // With direct sending (`windows.direct`), items bypass the hub, and rounds only repair losses.
+            // In direct mode, nodes send items straight to each other, and rounds only repair losses.
             None if self.windows.direct.is_some() => self.start,
             None => self.start + FIRST_ROUND_DELAY.min(self.windows.round),
         }
@@ -83,8 +83,8 @@ impl<T: Item> StarNode<T> {
     /// the common schedule does not apply to this round, or is not known yet.
     fn common_round_at(&self, level: Level, last_round_at: Instant) -> Option<Instant> {
         let lead = self.exchange_lead().filter(|_| !self.is_starting(level))?;
-        // `anchor` is the time of any one round on the schedule. This node is the root if it is its own hub. The other
-        // hubs learn the root's schedule from `uplink.timetable`.
+        // The schedule is periodic, so the time of a single round (`anchor`) determines it. This node is the root if it
+        // is its own hub. The other hubs learn the root's schedule from `uplink.timetable`.
         let anchor = match (level, self.hub == self.me) {
             (Level::Hubs, true) => return None,
             (Level::Group, true) => self.hub_rounds.last_round_at? + lead,
@@ -101,9 +101,11 @@ impl<T: Item> StarNode<T> {
         self.windows.round / 4
     }
 
-    /// Returns the time of this hub's next round to the other hubs. The round normally waits for the next common
-    /// exchange, because the other hubs would not forward its items any sooner. The round does not wait if an item is
-    /// overdue, or if the last schedule that the root announced has expired.
+    /// Returns the time of this hub's next round to the other hubs.
+    ///
+    /// The round normally waits for the next exchange. Sending it earlier would not help, because the other hubs
+    /// forward items only after an exchange. The round does not wait if an item is overdue, or if the root's announced
+    /// schedule has expired.
     pub(crate) fn next_exchange_at(&self, now: Instant) -> Instant {
         let is_timetable_current = self
             .uplink
@@ -121,8 +123,8 @@ impl<T: Item> StarNode<T> {
             .unwrap_or_else(|| self.earliest_round_at(Level::Hubs).max(now))
     }
 
-    /// Returns the *lead*: the time from the start of an exchange until this hub's round to its own group. Returns
-    /// `None` if the hubs have no common schedule.
+    /// Returns the *lead time*, which is how long after the start of an exchange this hub sends a round to its own
+    /// group. Returns `None` if the hubs have no common schedule.
     pub(crate) fn exchange_lead(&self) -> Option<Duration> {
         if !self.groups.has_multiple_groups() {
             return None;
@@ -146,8 +148,9 @@ impl<T: Item> StarNode<T> {
         Some(common_time.unwrap_or(last_round_at + self.windows.round))
     }
 
-    /// Handles items that have just arrived after waiting at their sender, and schedules an extra round for them if
-    /// necessary. With high jitter or several hubs, extra rounds would cost too many messages, so none is scheduled.
+    /// Handles newly arrived items that their sender delayed by `waited`. Schedules an extra round for them if
+    /// necessary. With high jitter or several hubs, extra rounds would cost too many messages, so this method does
+    /// nothing.
     pub(crate) fn record_sender_wait(&mut self, waited: Duration, now: Instant) {
         let allows_extra_rounds =
             self.rtt.jitter() < EXTRA_ROUND_JITTER_LIMIT && !self.groups.has_multiple_groups();
@@ -179,7 +182,7 @@ impl<T: Item> StarNode<T> {
         self.schedule_overdue_round(self.assumed_wait_after_reconnect(), now);
     }
 
-    /// Returns how long the hub assumes that items from a restored link have already waited. With this value, their
+    /// Returns the waiting time that the hub assumes for items from a restored link. The value is chosen so that their
     /// extra round is due within [`RECONNECT_DELAY`].
     pub(crate) fn assumed_wait_after_reconnect(&self) -> Duration {
         self.windows.round.saturating_sub(RECONNECT_DELAY)
@@ -209,8 +212,8 @@ impl<T: Item> StarNode<T> {
     fn is_starting(&self, level: Level) -> bool {
         let count = self.rounds(level).round_count;
         let (has_startup_rounds_left, is_ready) = if self.is_non_root_hub() {
-            // A non-root hub stays in the startup phase for up to twice as many rounds. Until it learns the root's
-            // schedule, items wait twice: at the sending group's hub and at the receiving group's hub.
+            // A non-root hub stays in the startup phase for up to twice as many rounds, because it must also learn the
+            // root's schedule. Until then, items wait at two hubs instead of one.
             let is_ready = self.uplink.timetable.is_some() && self.rtt.is_steady();
             (count < 2 * MAX_STARTUP_ROUNDS, is_ready)
         } else {

@@ -8,6 +8,9 @@
 //! items in periodic batches called *rounds*. A large cluster is divided into groups with one hub each. Such a cluster
 //! has rounds at two *levels*: within a group, and between hubs.
 //!
+//! An item's *origin* is the node that published it. Each node keeps one log of items per origin. Messages carry items
+//! in *runs*, which are sequences of consecutive items from one log.
+//!
 //! A *direct* message bypasses the star and has no header. A *probe* asks a peer for missing items. A peer is
 //! *suspected* if it has stopped responding.
 
@@ -28,8 +31,8 @@ impl<T: Item> StarNode<T> {
         self.schedule_send_to_hub(now);
     }
 
-    /// Handles a message. Returns the items that are new to this node, each with its origin (the node that published
-    /// it). Items with the same origin are returned in publication order.
+    /// Handles a message. Returns the items that are new to this node, each with its origin. Items with the same origin
+    /// are returned in publication order.
     pub(crate) fn receive(
         &mut self,
         from: usize,
@@ -42,8 +45,7 @@ impl<T: Item> StarNode<T> {
         let time_waited_at_sender =
             Duration::from_millis(gossip.head.as_ref().map_or(0, |header| header.waited));
         let is_direct = gossip.head.is_none();
-        // A *run* is a sequence of consecutive items from one origin's log. `run_ends` holds the origin and the last
-        // item number of each run.
+        // `run_ends` holds the origin and the last item number of each run.
         let (mut new_items, mut run_ends) = (Vec::new(), Vec::new());
         let node_count = self.groups.node_count();
         for run in gossip.news {
@@ -56,7 +58,7 @@ impl<T: Item> StarNode<T> {
         self.record_direct_items(from, &run_ends);
         match gossip.head {
             Some(header) => self.handle_header(from, header, run_ends, now),
-            // Gaps in direct messages are tracked only in a cluster with a single group.
+            // This is a direct message. Only a single-group cluster checks such messages for gaps (missing items).
             None if self.groups.has_multiple_groups() => {}
             None => self.handle_direct_runs(from, run_ends),
         }
@@ -76,7 +78,8 @@ impl<T: Item> StarNode<T> {
             self.schedule_send_to_hub(now);
         }
         if !was_waiting_for_round && self.is_waiting_for_round(from) {
-            // The sender now needs a round, so clear the cached result that no peer needs one.
+            // `idle_at_version` caches the fact that no peer needs a round. The sender now needs one, so clear the
+            // cache.
             let level = self.level_of(from);
             self.rounds_mut(level).idle_at_version = None;
         }
@@ -84,8 +87,8 @@ impl<T: Item> StarNode<T> {
         new_items
     }
 
-    /// Handles runs that came directly from their origin, bypassing the hub. A run that could not be appended to its
-    /// log arrived out of order, and is recorded as a gap.
+    /// Handles runs that came directly from their origin, bypassing the hub. If a run could not be appended to its log,
+    /// some earlier items are missing, so this method records a gap.
     fn handle_direct_runs(&mut self, from: usize, mut run_ends: Vec<(Origin, u64)>) {
         run_ends.retain(|&(origin, upto)| self.logs.highest_item_number(origin) < upto);
         if !run_ends.is_empty() {
@@ -116,8 +119,9 @@ impl<T: Item> StarNode<T> {
         }
         self.handle_versions(from, &header, run_ends, is_latest_message);
         let link = &mut self.links[from];
-        // The peer echoes the last timestamp that it received from this node. Timestamps start from zero after each
-        // restart, so ignore an echo that was meant for an earlier incarnation of this node.
+        // The peer echoes the last timestamp that it received from this node. Each restart begins a new *incarnation*
+        // of this node, whose timestamps start from zero again. An echo is therefore valid only for the current
+        // incarnation.
         let is_for_this_incarnation = header.peer == Some(self.origin.incarnation);
         if let Some((timestamp, held_ms)) = header.echo.filter(|_| is_for_this_incarnation) {
             link.record_confirmation(timestamp, now);
@@ -147,9 +151,9 @@ impl<T: Item> StarNode<T> {
         self.probe_hub_if_peer_failed_over(from, now);
     }
 
-    /// Records which items the sender holds, and which version of this node's logs it has acknowledged. A *version*
-    /// counts the changes to a node's logs. `run_ends` holds the origin and the last item number of each run in the
-    /// message.
+    /// Records which items the sender holds, and which version of this node's logs the sender has acknowledged. A
+    /// node's *version* number increases with each change to its logs. `run_ends` holds the origin and the last item
+    /// number of each run in the message.
     fn handle_versions(
         &mut self,
         from: usize,
@@ -169,8 +173,8 @@ impl<T: Item> StarNode<T> {
             link.outgoing.acknowledge(acked_version, &self.logs);
         }
         if is_latest_message && header.wants == ExpectedReply::Answer {
-            // The message is a probe. Resend every item that the peer has not reported, even if the item was sent
-            // before.
+            // The message is a probe. Prepare to send every item that the peer is not known to hold, including items
+            // that were sent before.
             link.outgoing.rewind_to(acked_version.unwrap_or(0));
         }
         let is_addressed_to_us = header.peer.is_none_or(|peer| peer == incarnation);
@@ -187,8 +191,8 @@ impl<T: Item> StarNode<T> {
     /// `held_ms` before it replied.
     ///
     /// Each link keeps recent samples to predict when the hub's rounds will arrive. Samples from startup are unusually
-    /// slow and would distort that prediction. A hub announces no rounds during startup, so the link keeps a sample
-    /// only if `is_round_announced` is true.
+    /// slow and would distort that prediction. The link therefore keeps a sample only if the peer announced its next
+    /// round (`is_round_announced`). No rounds are announced during startup.
     fn measure_rtt(
         &mut self,
         from: usize,
@@ -241,8 +245,8 @@ impl<T: Item> StarNode<T> {
     fn run_node_timers(&mut self, now: Instant) {
         self.send_hello(now);
         self.send_direct(now);
-        // Determine which rounds are due before sending any of them. Sending a round to the other hubs changes the due
-        // time of the round within the group.
+        // Determine which rounds are due before sending any of them. Sending the round between hubs would otherwise
+        // change the time at which the group's round is due.
         let [due_group_level, due_hub_level] = [Level::Group, Level::Hubs].map(|level| {
             let is_due = is_due(self.next_round_at(level), now);
             is_due.then_some(level)
@@ -262,6 +266,7 @@ impl<T: Item> StarNode<T> {
     fn refresh_timers(&mut self) {
         let peers: Vec<usize> = match self.timers.take_stale() {
             Some(stale_peers) => stale_peers.into_iter().collect(),
+            // All deadlines are stale.
             None => self.links.peers_with_link_state().collect(),
         };
         for peer in peers {

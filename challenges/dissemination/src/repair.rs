@@ -1,16 +1,17 @@
 //! Detects lost messages and repairs the losses. Without faults, this adds almost no messages.
 //!
 //! Nodes replicate *logs* of published *items*. The nodes form a star around a *hub*, which forwards the items in
-//! periodic batches called *rounds*. A node's *neighbors* are its hub and the nodes to which it sends rounds.
+//! periodic batches called *rounds*. A node *serves* the peers to which it sends rounds. Those peers and the node's own
+//! hub are its *neighbors*.
 //!
 //! Each message carries a range of changes to the sender's logs. If a message is lost, the receiver sees a *gap*
 //! between the ranges, and requests the missing items. The loss of the *last* message leaves no gap, so the sender
-//! needs a *confirmation* of that message. The receiver confirms a message by echoing its timestamp, which also
-//! confirms all earlier messages.
+//! needs a *confirmation* of that message. The receiver confirms a message by echoing the message's timestamp. This
+//! also confirms all earlier messages.
 //!
 //! Confirmations are piggybacked on other messages. When a link goes idle, the receiver sends one standalone
-//! confirmation. If a confirmation is overdue, the sender sends a *probe*, which requests an immediate answer. A peer
-//! that ignores the probes is *suspected* of being unreachable.
+//! confirmation. If a confirmation is overdue, the sender sends a *probe*, which requests an immediate reply called an
+//! *answer*. A peer that ignores the probes is *suspected* of being unreachable.
 
 use std::time::Duration;
 
@@ -24,16 +25,16 @@ use crate::star::{Level, StarNode, is_due};
 /// The longest time that a node may delay a confirmation on a busy link.
 const MAX_CONFIRMATION_DELAY: Duration = Duration::from_millis(2500);
 
-/// The extra time that a node waits for the hub's next round once that round is overdue.
+/// How long a node keeps waiting for an overdue round from its hub.
 const ROUND_GRACE_PERIOD: Duration = Duration::from_millis(50);
 
 /// A peer is suspected once it has left this many probes unanswered.
 const MAX_UNANSWERED_PROBES: u32 = 2;
 
 impl<T: Item> StarNode<T> {
-    /// Schedules a request for missing items if the peer's messages have gaps. Messages can be reordered, so the items
-    /// may still be in flight. The request is therefore normally delayed by the link's jitter. If `has_more` is true,
-    /// the peer has not sent all of its items yet, and the request is due immediately.
+    /// Schedules a request for missing items if the peer's messages have gaps. The items may just be arriving out of
+    /// order, so the request is normally delayed by the link's jitter. If `has_more` is true, the peer has not sent all
+    /// of its items yet, and the request is due immediately.
     pub(crate) fn schedule_gap_repair(&mut self, from: usize, has_more: bool, now: Instant) {
         let has_gaps = self.links[from].incoming.has_gaps();
         if !has_gaps && self.links[from].repair_request_at.is_none() {
@@ -50,8 +51,8 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Answers the peer, requests missing items from the peer, or does both in one message. The message carries the
-    /// items that the peer lacks. Does nothing if neither an answer nor a request is due.
+    /// Sends the peer an answer, a request for missing items, or both in one message. In each case, the message also
+    /// carries any items that the peer lacks. Does nothing if neither an answer nor a request is due.
     pub(crate) fn answer_or_request_if_due(&mut self, peer: usize, now: Instant) {
         if !is_due(self.answer_or_request_due_at(peer), now) {
             return;
@@ -91,9 +92,9 @@ impl<T: Item> StarNode<T> {
         if !self.is_neighbor(peer) {
             return self.send_state(peer, now);
         }
-        // In a large cluster, each node publishes rarely, so it would be slow to notice that its hub is dead. If the
-        // hub needs a standalone confirmation, that usually means that its rounds have stopped. Let the confirmation
-        // double as a probe.
+        // In a large cluster, a confirmation to the hub doubles as a probe. Such a confirmation is usually due because
+        // the hub's rounds have stopped, so the hub may be dead. Without the probe, this node would not notice until it
+        // next published an item, and nodes in a large cluster publish rarely.
         let expected_reply = if self.groups.has_multiple_groups() && peer == self.hub() {
             ExpectedReply::Answer
         } else {
@@ -120,7 +121,8 @@ impl<T: Item> StarNode<T> {
         Some(idle_at.min(owed_confirmation.first_at + MAX_CONFIRMATION_DELAY))
     }
 
-    /// Returns how long a link must be silent to count as idle.
+    /// Returns how long a link must go without messages to count as idle. The timeout is the interval between rounds
+    /// (`windows.round`), plus a margin.
     fn idle_timeout(&self, peer: usize) -> Duration {
         self.windows.round + self.rtt(peer).jitter() + ROUND_GRACE_PERIOD
     }
@@ -129,8 +131,8 @@ impl<T: Item> StarNode<T> {
     /// already suspected.
     ///
     /// The peer must answer a probe within the round-trip timeout. For any other message, the deadline depends on the
-    /// peer. This node's hub must confirm the message in the first round after the message arrives. Other peers must
-    /// confirm the message once the link goes idle.
+    /// peer. If the peer is this node's hub, it must confirm the message in its next round. Other peers must confirm
+    /// the message once the link goes idle.
     pub(crate) fn peer_confirmation_deadline(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         let unconfirmed = link.unconfirmed.filter(|_| !link.is_suspected())?;
@@ -143,6 +145,7 @@ impl<T: Item> StarNode<T> {
             let confirmation_due_at = idle_at.min(unconfirmed.first_at + MAX_CONFIRMATION_DELAY);
             return Some(confirmation_due_at + rtt.timeout());
         }
+        // `round_at` is the expected arrival time of the round that carries the confirmation, if that time is known.
         Some(match unconfirmed.round_at {
             Some(round_at) => round_at + rtt.slack(),
             None => unconfirmed.first_at + idle_timeout + rtt.timeout(),
@@ -199,6 +202,7 @@ impl<T: Item> StarNode<T> {
             return;
         }
         self.has_new_neighbors = false;
+        // Skip a neighbor that has unconfirmed messages. It will be probed anyway if it fails to confirm them.
         let has_never_reported = |&peer: &usize| {
             let link = &self.links[peer];
             peer != self.me && !link.incoming.has_reported_logs && link.unconfirmed.is_none()

@@ -24,8 +24,8 @@ impl<T: Item> StarNode<T> {
             return;
         }
         self.uplink.waiting_since.get_or_insert(now);
-        // On a non-root hub, `send_at` also triggers the messages to the other hubs. Such a hub must therefore set
-        // `send_at` even if the root is unresponsive.
+        // When `send_at` is reached, a non-root hub sends to all other hubs, not just to the root. It must therefore
+        // set `send_at` even if the root is unresponsive.
         let can_send = self.is_non_root_hub() || self.links[hub].state == PeerState::Responsive;
         if self.uplink.send_at.is_some() || !can_send {
             return;
@@ -40,13 +40,13 @@ impl<T: Item> StarNode<T> {
 
     /// Updates the timetable (this node's copy of the hub's schedule) with the times that the hub has announced.
     ///
-    /// `next_ms` is the time until the hub's next round, or `None` if the hub announced no round. The hub sends its
-    /// items to the other hubs `lead_ms` before that round.
+    /// `next_ms` is the time until the hub's next round, or `None` if the hub announced no round. `lead_ms` is how long
+    /// before that round the hub sends its items to the other hubs.
     pub(crate) fn update_timetable(&mut self, next_ms: Option<u64>, lead_ms: u64, now: Instant) {
         let rtt = self.links[self.hub()].rtt.recent_range();
-        // A non-root hub needs a timetable early, because all hubs follow the root's schedule. But it exchanges few
-        // messages with the root, so it may have no round-trip estimate for that link yet. In that case, it uses the
-        // samples from all of its links.
+        // A timetable requires a round-trip estimate. A non-root hub may have no estimate for the root yet, because the
+        // two exchange few messages. But such a hub needs the timetable early, because all hubs follow the root's
+        // schedule. It therefore falls back on the round trips that it has measured on all of its links.
         let rtt = rtt.or_else(|| self.rtt.recent_range().filter(|_| self.is_non_root_hub()));
         let interval = self.windows.round;
         self.uplink.timetable = next_ms.zip(rtt).map(|(next_ms, rtt)| Timetable {
@@ -109,9 +109,8 @@ impl<T: Item> StarNode<T> {
         self.serves(peer) && self.needs_round_message(peer)
     }
 
-    /// Returns whether this node has new items for the peer, or must confirm a message from the peer. Always returns
-    /// false for an unresponsive peer. Rounds skip such a peer until it answers a probe (a message that asks for its
-    /// state).
+    /// Returns whether this node has new items for the peer, or owes the peer an acknowledgement. Always returns false
+    /// for an unresponsive peer. Rounds skip such a peer until it answers a probe (a request for the peer's state).
     fn needs_round_message(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let has_something_to_send =
@@ -142,8 +141,8 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// If the timer has expired, sends this node's items directly to its peers. Skips suspected peers, and also the
-    /// hub, which gets the items through [`Self::send_to_hub`].
+    /// If the timer has expired, sends this node's items directly to its peers. Skips peers that are suspected to have
+    /// failed. Also skips the hub, which gets the items through [`Self::send_to_hub`].
     pub(crate) fn send_direct(&mut self, now: Instant) {
         if !is_due(self.direct_send_at, now) {
             return;

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 /// How long to wait for a reply on a link that has no samples yet.
 const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
-/// The jitter of a link that has no samples yet. The *jitter* is how much longer than the mean a round trip may
-/// plausibly take.
+/// The jitter to assume for a link that has no samples yet. The *jitter* is an estimate of how far a round-trip time
+/// can exceed the mean.
 const INITIAL_JITTER: Duration = Duration::from_millis(250);
 
-/// The minimum slack. A reply counts as late if its round trip exceeds the mean by more than the *slack*.
+/// The lower limit for the slack. The *slack* is how far a round-trip time may exceed the mean before the reply counts
+/// as late.
 const MIN_SLACK: Duration = Duration::from_millis(150);
 
 /// The jitter is capped at this value or at the mean round-trip time, whichever is larger. Without a cap, a paused peer
@@ -19,12 +20,12 @@ const MAX_JITTER: Duration = Duration::from_secs(1);
 /// The number of recent samples that are kept.
 const RECENT_SAMPLES: usize = 8;
 
-/// The minimum number of samples for predicting a message's arrival time. One sample is not enough, because it may be
-/// an outlier.
+/// The minimum number of samples that `recent_range` needs. Callers use that range to predict when a message will
+/// arrive. One sample is not enough, because it may be an outlier.
 const MIN_PREDICTION_SAMPLES: usize = 2;
 
-/// The maximum number of samples for predicting a message's arrival time. With more samples, the prediction would adapt
-/// too slowly when the network becomes faster.
+/// The maximum number of samples that `recent_range` uses. With more samples, the range would adapt too slowly when the
+/// network becomes faster.
 const MAX_PREDICTION_SAMPLES: usize = 4;
 
 /// Latency counts as steady if the recent samples differ by at most this much.

@@ -27,10 +27,10 @@ struct LogDelta<T> {
     versions: Option<Interval>,
     /// The items that the message carries. Each `Run` is a segment of one log.
     news: Vec<Run<T>>,
-    /// The items that the sender holds but leaves out of the message. For each origin, the vector gives the number of
-    /// the last such item.
+    /// The items that the sender holds but leaves out of the message. For each origin, the vector gives the sequence
+    /// number of the last such item.
     have: Vector,
-    /// Whether, after this message, every item that the peer is missing will be in flight.
+    /// Whether this message and the messages in flight together contain every item that the peer is missing.
     is_complete: bool,
 }
 
@@ -87,8 +87,9 @@ impl<T: Item> StarNode<T> {
         !has_reported_logs && self.missing_item_counts(peer).sum::<u64>() > MAX_UNSOLICITED_ITEMS
     }
 
-    /// Describes the changes to the logs since version `after`, but skips the items that the peer has reported holding.
-    /// The result carries up to `limit` of the items that the peer is missing, and lists the other items in `have`.
+    /// Describes the changes to the logs since version `after`, but skips any log that the peer has reported holding in
+    /// full. The result carries at most `limit` items that the peer is missing. The items that it does not carry are
+    /// listed in `have`.
     fn build_delta(&self, peer: usize, after: u64, limit: usize) -> LogDelta<T> {
         let upto = self.logs.version();
         let mut delta = LogDelta {
@@ -158,12 +159,12 @@ impl<T: Item> StarNode<T> {
             _ => Vec::new(),
         };
         let next_round_at = self.round_time_to_announce(level);
-        // The lead is a duration. A group's items must reach its hub at least this long before each round.
+        // The *lead time* says how long before each round a group's items must reach the group's hub.
         let lead = self.exchange_lead().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
         if expected_reply == ExpectedReply::Answer {
-            // This node may have received some of the peer's version intervals only in part. List the items that it
-            // already has from those intervals, so that the peer can omit them from the answer.
+            // This node may have received only part of the items that the peer has announced. List the items that did
+            // arrive, so that the peer can omit them from its answer.
             for origin in link.incoming.origins_with_gaps() {
                 have.raise(origin, self.logs.highest_item_number(origin));
             }

@@ -3,8 +3,9 @@
 //! The protocol is a state machine with no clock, network or tasks of its own. Several modules implement it by adding
 //! methods to [`StarNode`]. The crate documentation lists those modules in dependency order.
 //!
-//! An *item* is a broadcast value, and its *origin* is the node that published it. Each origin appends its items to its
-//! own log, and every node keeps a replica of all logs. The *log version* counts the changes to a node's replicas.
+//! An *item* is a broadcast value, and its *origin* is the node that published it. Each origin numbers its items and
+//! appends them to its own log. Every node keeps a replica of all logs. A node's *log version* increases whenever one
+//! of its replicas changes.
 //!
 //! Nodes form a star around a *hub*, which forwards their items in periodic batches called *rounds*. A node *follows*
 //! its hub, and a hub *serves* its followers. A large cluster is divided into groups, each with its own hub. In the
@@ -28,10 +29,10 @@ use crate::vector::Origin;
 
 /// The time from startup until a node sends a *hello*, its first request for the items that other nodes hold. A
 /// follower cancels its hello if it hears from its hub first, and a hub cancels its hello if it hears from any node.
-/// Under load, the first round is sent 300 ms after startup, so no hello is needed.
+/// Under load, a hub sends its first round after only 300 ms, so the hellos are canceled.
 const HELLO_DELAY: Duration = Duration::from_millis(600);
 
-/// The time from startup until a node *probes* (requests a reply from) each neighbor that has been silent. A node's
+/// The time from startup until a node sends a *probe* (a request for a reply) to each silent neighbor. A node's
 /// *neighbors* are its hub and its followers. If all nodes start together and a hop takes at most 600 ms, every hello
 /// arrives before this delay ends.
 const NEIGHBOR_PROBE_DELAY: Duration = Duration::from_millis(1200);
@@ -62,7 +63,7 @@ pub(crate) struct StarNode<T: Item> {
     pub(crate) exchange: ExchangeState,
     /// In direct mode, the time at which this node next sends its items to all nodes.
     pub(crate) direct_send_at: Option<Instant>,
-    /// In direct mode, the number of the last item that this node has sent to all nodes.
+    /// In direct mode, the sequence number of the last item that this node has sent to all nodes.
     pub(crate) direct_sent_upto: u64,
     /// When this node sends its hello, or `None` once the hello has been sent or canceled.
     pub(crate) hello_at: Option<Instant>,
@@ -88,14 +89,14 @@ pub(crate) struct Uplink {
 /// The state of the rounds that this node sends as a hub.
 #[derive(Default)]
 pub(crate) struct RoundState {
-    /// The time at which the last scheduled round was sent. Extra rounds (see `overdue_at`) do not count.
+    /// The time at which the last scheduled round was sent. Extra rounds for late items do not count.
     pub(crate) last_round_at: Option<Instant>,
     /// The number of scheduled rounds sent so far.
     pub(crate) round_count: u32,
-    /// The time of an extra round for items that missed the last round, or `None` if there are no such items.
+    /// When to send an extra round for items that missed the last round, or `None` if there are no such items.
     pub(crate) overdue_at: Option<Instant>,
-    /// A cached result: at this log version, no peer needed a round. The peers need not be checked again until the
-    /// version changes. Any other event that makes a round necessary resets this field to `None`.
+    /// A log version at which no peer needed a round. The peers need not be checked again until the version changes. If
+    /// some other event makes a round necessary, this field is reset to `None`.
     pub(crate) idle_at_version: Option<u64>,
 }
 
@@ -104,8 +105,8 @@ pub(crate) struct RoundState {
 pub(crate) struct ExchangeState {
     /// The log version up to which this group's items have been sent directly to the other hubs.
     pub(crate) sent_version: u64,
-    /// The hubs that have taken over a group after a failover. Without a failover, the first node of each group is the
-    /// hub.
+    /// The nodes that have become the hub of their group through a failover. By default, a group's hub is the first
+    /// node in the group.
     pub(crate) failover_hubs: Vec<usize>,
 }
 
@@ -154,9 +155,9 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns the time at which to probe silent neighbors, or `None` if the neighbors have not changed since they were
-    /// last probed. The time is always [`NEIGHBOR_PROBE_DELAY`] after startup, so it may be in the past. The probes are
-    /// then due immediately.
+    /// Returns when to probe silent neighbors, or `None` if the neighbors have not changed since they were last probed.
+    /// The result is always [`NEIGHBOR_PROBE_DELAY`] after startup. If that time has passed, the probes are due
+    /// immediately.
     pub(crate) fn neighbor_probe_at(&self) -> Option<Instant> {
         self.has_new_neighbors
             .then(|| self.start + NEIGHBOR_PROBE_DELAY)
@@ -168,8 +169,8 @@ impl<T: Item> StarNode<T> {
         (0..self.groups.node_count()).filter(move |&peer| peer != me)
     }
 
-    /// Returns the number of the last item from `origin` that `peer` will hold once all messages in flight have
-    /// arrived. This counts both the messages from this node and the messages that bypass this node.
+    /// Returns the sequence number up to which `peer` will have the items of `origin`, once all messages in flight have
+    /// arrived. These messages include any that other nodes have sent directly to `peer`.
     pub(crate) fn expected_upto(&self, peer: usize, send_state: &SendState, origin: Origin) -> u64 {
         let sent_upto = self.logs.upto_at(origin, send_state.sent_version);
         let reported_or_in_flight_upto = send_state
@@ -185,8 +186,8 @@ impl<T: Item> StarNode<T> {
         sent_upto.max(reported_or_in_flight_upto).max(direct_upto)
     }
 
-    /// Returns whether the items from `origin` reach `peer` without this node's help. That happens in direct mode, and
-    /// when the hubs of two other groups exchange items.
+    /// Returns whether the items from `origin` reach `peer` without this node's help. That is normally the case in
+    /// direct mode. It is also the case if `origin`, `peer` and this node belong to three different groups.
     fn is_sent_directly(&self, origin: Origin, peer: usize) -> bool {
         if self.windows.direct.is_some() {
             // In direct mode, all items are sent directly, with one exception: this node sends its own items to its hub
@@ -230,8 +231,8 @@ impl<T: Item> StarNode<T> {
         self.links[node].hub.unwrap_or_else(default_hub)
     }
 
-    /// Returns how many items `peer` is missing, as one nonzero count per origin. Items in flight do not count as
-    /// missing.
+    /// Returns the number of items that `peer` is missing from each origin, omitting any zeros. Items in flight do not
+    /// count as missing.
     pub(crate) fn missing_item_counts(&self, peer: usize) -> impl Iterator<Item = u64> {
         let send_state = &self.links[peer].outgoing;
         let changed_origins = self

@@ -1,4 +1,4 @@
-//! Tracks a hub's schedule. The *hub* is the node that collects newly published items, and sends them to all nodes in
+//! Tracks a hub's schedule. The *hub* is the node that collects newly published items. It sends them to all nodes in
 //! periodic batches called *rounds*. A node that knows the schedule can time its messages to reach the hub just before
 //! a round.
 //!
@@ -15,17 +15,18 @@ use crate::rtt::RttRange;
 /// The base safety margin. A node aims for its messages to reach the hub this long before a round, because real
 /// processes run a few milliseconds late. The *full margin* is this value plus the link's jitter; see `margin`.
 ///
-/// A larger margin costs more messages. An item that is published within the margin is sent immediately instead of
-/// being batched; see [`Timetable::send_at`].
+/// A larger margin costs more messages. An item that is published too late for the full margin is normally sent
+/// immediately, so it is not batched; see [`Timetable::send_at`].
 const MARGIN: Duration = Duration::from_millis(8);
 
 /// The minimum margin. A message must reach the hub at least this long before a round to be included in that round. A
 /// message that would arrive later waits for the following round.
 const MIN_MARGIN: Duration = Duration::from_millis(1);
 
-/// The longest round interval that counts as short. With a short interval, a message that has missed the full margin
-/// waits for the following round. The wait adds little delay, whereas sending immediately would cost several messages
-/// per round under load.
+/// The longest round interval that counts as short.
+///
+/// If the interval is short, an item that is too late for the full margin waits for the following round. The wait adds
+/// little delay. Sending such items immediately would cost several messages per round under load.
 const MAX_SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A hub's schedule, as announced in its latest round.
@@ -37,9 +38,9 @@ pub(crate) struct Timetable {
     pub(crate) interval: Duration,
     /// The recent round-trip times to the hub.
     pub(crate) rtt: RttRange,
-    /// How long before each round the *exchange* starts. In the exchange, the hubs of a large cluster send their items
-    /// to each other. A node's items must therefore reach its hub before the exchange. This is zero if there is only
-    /// one hub.
+    /// The time from the start of an *exchange* to the next round, or zero if there is only one hub. A large cluster
+    /// has several hubs, which exchange their items before each round. A node's items must reach its hub before the
+    /// exchange starts.
     pub(crate) exchange_lead: Duration,
 }
 
@@ -54,17 +55,18 @@ pub(crate) fn exchange_duration(rtt: RttRange) -> Duration {
 }
 
 impl Timetable {
-    /// Returns when to send the pending items. This is normally the latest time that leaves the full margin before the
-    /// next round.
+    /// Returns when to send the pending items. This is normally the last moment at which they can catch the next round
+    /// with the full margin to spare.
     ///
-    /// If that time has passed, the items may still arrive in time for the round. They are then sent immediately, which
-    /// costs at most one extra message. With a short round interval, they wait for the following round instead.
+    /// If that moment has passed but the items can still catch the round, they are sent immediately. This costs at most
+    /// one extra message. However, if the round interval is short, they wait for the following round.
     pub(crate) fn send_at(&self, now: Instant) -> Instant {
         let (margin, expiry) = (margin(self.rtt), self.expiry());
         if now >= expiry || !self.is_reliable() {
             return now;
         }
-        // A *lead* is how long before a round's arrival at this node a message must be sent to be part of that round.
+        // A *lead* is the time from sending a message until the round that includes it arrives here. The lead is at
+        // least one round trip: the message travels to the hub, and the round travels back.
         let min_lead = self.rtt.shortest + self.exchange_lead;
         let safe_lead = min_lead + margin;
         let safe_round_arrival = self.first_arrival_at_or_after(now + safe_lead);
@@ -92,8 +94,8 @@ impl Timetable {
         self.next_arrival - self.rtt.longest / 2
     }
 
-    /// Returns the expected arrival time of the round that confirms receipt of a message. `sent_at` is when this node
-    /// sent the message.
+    /// Returns when this node expects the confirmation of a message that it sent at `sent_at`. The confirmation is part
+    /// of a round.
     pub(crate) fn expected_confirmation_at(&self, sent_at: Instant) -> Instant {
         self.first_arrival_at_or_after(sent_at + self.rtt.longest + MARGIN)
     }
@@ -149,9 +151,11 @@ mod tests {
             exchange_lead: ms(108),
             ..timetable(now, ms(0))
         };
-        // The exchange starts at 192 ms, so a message sent at 84 ms has the full margin of 8 ms.
+        // The exchange starts at 192 ms (300 ms minus 108 ms). A message sent at 84 ms reaches the hub at 184 ms, which
+        // leaves the full margin of 8 ms.
         assert_eq!(with_exchange.send_at(now), now + ms(84));
-        // A message sent at 91 ms has the minimum margin. A later message waits until the timetable expires.
+        // A message sent at 91 ms has the minimum margin of 1 ms. A later message waits until the timetable expires at
+        // 408 ms.
         assert_eq!(with_exchange.send_at(now + ms(91)), now + ms(91));
         assert_eq!(with_exchange.send_at(now + ms(92)), now + ms(408));
     }
@@ -160,6 +164,7 @@ mod tests {
     fn message_within_the_margin_is_sent_immediately() {
         let now = Instant::now();
         let jittery = timetable(now, ms(30));
+        // At these times, a message is too late for the full margin, but can still catch the round.
         for delay_ms in [163, 180, 199] {
             assert_eq!(jittery.send_at(now + ms(delay_ms)), now + ms(delay_ms));
         }

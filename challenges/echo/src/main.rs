@@ -8,7 +8,7 @@ use echo::Echo;
 /// Challenge 1: a node that echoes each request.
 #[derive(Parser)]
 struct Args {
-    /// The step of the lesson to run. The default is the final solution.
+    /// Which step of the lesson to run. The default is the final solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "runtime")]
     strategy: Strategy,
 
@@ -20,7 +20,7 @@ struct Args {
 /// The steps of the lesson, in order.
 #[derive(Clone, Copy, ValueEnum)]
 enum Strategy {
-    /// Read and write JSON lines by hand. Wrong: unknown request types get no reply.
+    /// Read and write JSON lines by hand. Wrong, because unknown request types get no reply.
     ByHand,
     /// The final solution, which uses the glomers runtime. Alias: `simple`.
     #[value(alias = "simple")]

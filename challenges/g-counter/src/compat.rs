@@ -1,27 +1,27 @@
-//! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
+//! Public items that are kept only for backward compatibility. The rest of this crate does not use them.
 //!
-//! Adding a strategy to [`Strategy`] would break callers that match on it exhaustively, so new strategies go into
-//! [`Variant`] instead.
+//! A new variant of [`Strategy`] would break callers that match on the enum exhaustively. New strategies are therefore
+//! added only to [`Variant`], the enum that replaces `Strategy`.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
 use crate::Variant;
 
-/// A step of the lesson, or the hardened solution. Unlike [`Variant`], this enum lacks the one-file solution.
+/// A way to implement the counter. This enum has the same strategies as [`Variant`], except for `Variant::Simple`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Read the sum, then write the new sum. Wrong: concurrent adds cause lost updates.
     OneKey,
     /// Update the sum with compare-and-set. Wrong: reads can be stale.
     CompareAndSet,
-    /// Write to seq-kv before each read, so that the read is not stale.
+    /// Write to seq-kv before each read, which forces seq-kv to return fresh data.
     ChangeFirst,
     /// Give each node its own key. Wrong: a restarted node counts from zero.
     OwnKey,
     /// Serve reads from a cache. Wrong: a restarted node counts from zero.
     Memory,
-    /// Store a version in each node's key to make restarts safe. Adds are batched.
+    /// Store a version number with each node's count, which makes restarts safe. Batch the adds.
     Versions,
 }
 

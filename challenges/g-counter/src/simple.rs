@@ -9,16 +9,16 @@
 //! of the cache therefore begins with a write.
 //!
 //! Partitions are harmless, because nodes talk only to seq-kv. Crashes lose no acknowledged add.
-//! Adds fail while seq-kv is down. An add can count twice if the network duplicates its
-//! compare-and-set: the second copy fails, and the node retries the add if that failure is the
-//! first reply to arrive. Concurrent adds at one node are correct, but slow if there are many.
+//! Adds fail while seq-kv is down. If the network duplicates a compare-and-set, the second copy
+//! fails. If its error arrives before the success reply, the node retries and the add counts twice.
+//! Concurrent adds at one node are correct, but they slow each other down.
 
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-/// The time between cache refreshes, which normally bounds staleness. A shorter time costs more
-/// messages. A much longer time would make the final reads (10 s after the last add) stale.
+/// How often the cache is refreshed, and so how stale a read normally gets. Shorter intervals cost
+/// more messages. Much longer ones would make the final reads (10 s after the last add) stale.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(4);
 
 #[derive(Deserialize)]
@@ -48,7 +48,7 @@ impl Node for Counter {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         Ok(match request {
-            // A fifth of the workload's adds have a delta of zero, so there is nothing to store.
+            // A delta of zero needs no write. This is the case for a fifth of the workload's adds.
             Request::Add { delta: 0 } => Reply::AddOk,
             Request::Add { delta } => {
                 self.add(delta, cx).await?;
@@ -73,8 +73,8 @@ impl Node for Counter {
 impl Counter {
     /// Adds to this node's total in seq-kv.
     ///
-    /// With a plain write, a delayed request or a freshly restarted node could overwrite a newer
-    /// total. Totals only grow, so a compare-and-set that expects an outdated total always fails.
+    /// A plain write could overwrite a newer total if the request is delayed or the node has just
+    /// restarted. Totals only grow, so an outdated compare-and-set always fails.
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
         let store = cx.seq_kv();
         loop {
@@ -97,7 +97,7 @@ impl Counter {
 
     /// Brings the cache up to date with everything that seq-kv has stored so far.
     async fn refresh(&self, cx: &Context) -> Result<()> {
-        // Write a new value, because a write that changes nothing does not prevent stale reads.
+        // Write a random value, because only a write that changes the key prevents stale reads.
         let key = format!("{} refresh", cx.id());
         let nonce: u32 = cx.rng().random();
         cx.seq_kv().write(key, nonce).await?;

@@ -25,7 +25,7 @@ pub enum Variant {
     OwnKey,
     /// Serve reads from a cache. Wrong: a restarted node counts from zero.
     Memory,
-    /// The one-file solution: cache every node's total, and update the local total with compare-and-set.
+    /// The one-file solution: cache every node's total, and update this node's total with compare-and-set.
     Simple,
     /// The hardened solution: versioned keys, group commit, and a cache that is refreshed on demand.
     Versions,

@@ -1,7 +1,6 @@
 //! Public items that exist only for backward compatibility. Neither the lesson (`README.md`) nor the binary uses them.
 
-/// The algorithm of `simple.rs`, in which each node periodically gossips its whole set. This version implements the
-/// `Step` trait.
+/// A replication strategy in which each node periodically gossips its whole set. `simple.rs` uses the same algorithm.
 pub mod whole {
     use std::collections::BTreeSet;
     use std::rc::Rc;
@@ -24,8 +23,8 @@ pub mod whole {
     impl Step for Whole {
         type Message = Elements;
 
-        /// Called when a client adds an element. There is no need to tell the peers now, because the next gossip
-        /// message will include the element.
+        /// Does nothing. The node calls this method to tell its peers about a new element, but the next gossip message
+        /// will include that element anyway.
         fn tell(&self, _: i64, _: &Context) {}
 
         fn elements(&self, message: Elements, _: &Context) -> impl IntoIterator<Item = i64> {

@@ -1,7 +1,7 @@
 //! A replicated grow-only set that needs no coordination.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has `once` and `retry`, the first two implementations that the lesson in `README.md` presents.
+//! - [`steps`] has `once` and `retry`, two early implementations from the lesson in `README.md`.
 //! - [`hardened`] has [`GSet`], the default solution. It uses the [`dissemination`] crate for gossip.
 
 pub mod hardened;

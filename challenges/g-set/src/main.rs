@@ -1,4 +1,4 @@
-//! The `g-set` binary. It runs the final solution or one of the lesson's earlier implementations (*steps*).
+//! The `g-set` binary. The lesson in the README builds a solution in several *steps*, and this binary can run any step.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use g_set::{GSet, ROUND, Strategy};
 /// A grow-only set, replicated as a CRDT, for Maelstrom's g-set workload.
 #[derive(Parser)]
 struct Args {
-    /// The step of the lesson to run. The default is the final solution.
+    /// Which step of the lesson to run. The default is the final solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
     strategy: Strategy,
     /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by

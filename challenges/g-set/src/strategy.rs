@@ -9,7 +9,7 @@ use crate::steps::once::Once;
 use crate::steps::retry::Retry;
 use crate::{GSet, ROUND, simple};
 
-/// How elements reach the other nodes. Each strategy is one step of the lesson, and the steps are listed in order.
+/// How elements reach the other nodes. The strategies appear in the same order as in the lesson (`README.md`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Send each element once. Wrong: if a message is lost, its element never arrives.

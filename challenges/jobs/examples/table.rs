@@ -1,4 +1,4 @@
-//! Compares the load-balancing policies in simulation. Run it with `make jobs`.
+//! Simulates each load-balancing policy, and prints a table of the results. Run it with `make jobs`.
 
 #[allow(dead_code, reason = "the table does not use `Scenario::Pause`")]
 #[path = "../tests/jobs/cluster.rs"]
@@ -41,18 +41,17 @@ struct Arguments {
 /// The worst value of each metric over several runs.
 #[derive(Default)]
 struct WorstMetrics {
-    /// The 99th percentile of the *slowdown*. A job's slowdown is its response time divided by the time that it takes
-    /// to run.
+    /// The 99th percentile of the *slowdown*. A job's slowdown is its response time divided by its service time.
     ///
-    /// Scenarios with kills or partitions count only the jobs that got a reply. Otherwise, the jobs that were sent to
-    /// an unavailable node would dominate the tail under every policy.
+    /// Scenarios with kills or partitions count only the jobs that got a reply. If unanswered jobs counted too, they
+    /// would dominate the tail under every policy.
     p99: f64,
     /// `p99` divided by the p99 that an ideal preemptive scheduler achieves without faults.
     ratio_to_ideal: f64,
     /// `p99` divided by the p99 that the best non-preemptive central scheduler achieves without faults.
     ratio_to_central: f64,
     unanswered_jobs: f64,
-    /// The number of runs that were not valid. This is a total, not a worst value.
+    /// The number of runs that did not pass the checker. This is a total, not a worst value.
     invalid_runs: usize,
 }
 

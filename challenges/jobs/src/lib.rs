@@ -1,8 +1,8 @@
 //! Load balancing: every node accepts jobs from clients, and any node can run any job.
 //!
 //! Each node is both a worker and a balancer. The worker has a fixed number of slots, and each slot runs one job at a
-//! time. The balancer uses a [`policy`] to choose a worker for each job. There is no central balancer. Load reports are
-//! piggybacked on other messages, so an idle cluster sends nothing.
+//! time. The balancer uses a [`policy`] to choose a worker for each job. There is no central balancer. Nodes report
+//! their load by piggybacking it on other messages, so an idle cluster sends nothing.
 //!
 //! Under every policy, a job runs exactly once, provided that its worker stays reachable. If the worker's reply is
 //! overdue, the balancer asks the worker for the job's status. The balancer reassigns the job only if the job
@@ -40,7 +40,7 @@ pub enum Request {
     Executed,
     /// Runs a job on behalf of another node.
     Run(Run),
-    /// Queries the status of a job that another node has sent here.
+    /// Queries the status of a job that the sender previously assigned to this node.
     Ask(StatusQuery),
     /// Checks whether this node is alive. The request carries the sender's load report.
     Probe(Report),

@@ -4,23 +4,23 @@
 //! assigns offsets in that key's log. Other nodes forward `send` requests to the leader, so no two
 //! nodes ever have to agree on an offset, and lin-kv is not needed.
 //!
-//! Every node keeps a replica of every log and of the committed offsets, so only sends are ever
-//! forwarded. A node collects its changes for a fixed time, a *round*, and then sends them to its
-//! peers as one [`Batch`]. A late, duplicated or reordered batch is harmless, because each record
-//! carries its offset, a poll stops at the first gap, and committed offsets only grow.
+//! Every node has a replica of all logs and committed offsets, so it serves all other requests
+//! locally. A node collects its changes for a fixed time, a *round*, and then sends them to its
+//! peers as one [`Batch`]. A late, duplicated or reordered batch is harmless: each record carries
+//! its offset, a poll stops at the first gap, and committed offsets only grow.
 //!
-//! This design survives partitions, but a send times out while its key's leader is unreachable.
-//! Replicas lag by up to one round and one hop, or until a partition heals. The design does not
-//! survive a crash: a restarted leader has lost its logs, and assigns the same offsets again. Nor
-//! does it survive duplicated requests, because the leader would append a forwarded send twice.
+//! The design survives partitions, but a `send` times out if its key's leader is unreachable.
+//! Without a partition, replicas lag by at most one round plus one network delay. The design does
+//! not survive a crash: a restarted leader has lost its logs, and assigns the same offsets again.
+//! Also, if the network duplicates a forwarded `send`, the leader appends the message twice.
 
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 use glomers::{check_nesting, stable_hash};
 
-/// The time between batches. At 50 ms, two nodes exchange 40 batches and 40 replies per second.
-/// Challenge 5c forwards far more sends than that, so a longer round would only make polls staler.
+/// The time between batches. A longer round would make polls staler and save little traffic: in the
+/// official test (challenge 5c), forwarded `send` requests already far outnumber the batches.
 const ROUND: Duration = Duration::from_millis(50);
 
 /// The name of a log.

@@ -22,11 +22,11 @@ pub enum Variant {
     ReadWrite,
     /// Append to the logs in lin-kv with compare-and-set.
     CompareAndSet,
-    /// Keep each log in the memory of one node, its leader. Wrong: a killed leader loses its logs.
+    /// Keep each log in memory on a single leader node. Wrong: a killed leader loses its logs.
     Leader,
     /// The one-file solution: one leader per key, and asynchronous replication in batches.
     Simple,
-    /// Replicate each message to all nodes. A `send` request blocks while any node is down.
+    /// Replicate each message to all nodes. If any node is down, `send` requests have to wait.
     Copies,
     /// The fault-tolerant solution: in-sync replicas, with failover of leaders and followers.
     InSync,

@@ -16,8 +16,8 @@ use cluster::{
 /// The number of runs for each row of the table. Each run has its own seed.
 const SEEDS: u64 = 20;
 
-/// The name and the fault of each scenario. Periods with and without the fault alternate, and each period lasts 3 s on
-/// average.
+/// The name and the fault of each scenario. The fault is repeatedly turned on and off, with a mean of 3 s between
+/// changes.
 const SCENARIOS: [(&str, Option<LeaderFault>); 4] = [
     ("quiet", None),
     ("leader killed", Some(LeaderFault::Kill)),
@@ -35,7 +35,7 @@ const STRATEGIES: [(&str, Strategy); 4] = [
 /// The metrics in one row of the table. Each metric except `failovers` holds the worst value among the row's runs.
 #[derive(Default)]
 struct Metrics {
-    /// The total time during which two nodes claimed to lead.
+    /// The total time during which two nodes both claimed to be the leader.
     split_brain: Duration,
     /// The total time during which no node was known to be the leader.
     leaderless: Duration,

@@ -1,5 +1,5 @@
 //! Four strategies for electing a leader. Each strategy fixes a flaw in the previous one. The README explains them in
-//! this order, which is also the best order for reading the code:
+//! the following order, which is also the best order for reading the code:
 //!
 //! 1. [`FirstLive`]: the nodes exchange heartbeats, and the leader is the first live node in the node list.
 //! 2. [`Bully`]: the leader is the live node with the highest ID (Garcia-Molina, "Elections in a Distributed Computing
@@ -26,7 +26,8 @@ pub use steps::bully::Bully;
 pub use steps::first_live::FirstLive;
 pub use strategy::Strategy;
 
-/// A numbered period with at most one leader. Every new leader takes a term that is higher than all previous terms.
+/// A number that identifies a period of leadership. Each term should have at most one leader, and a new leader should
+/// have a higher term than all earlier leaders.
 pub type Term = u64;
 
 /// The messages that a node receives from clients and from other nodes.
@@ -35,11 +36,11 @@ pub type Term = u64;
 pub enum Request {
     /// Asks which node is the leader.
     Leader,
-    /// A message between nodes that run [`Bully`].
+    /// A message between nodes that use the [`Bully`] strategy.
     Bully(bully::Message),
-    /// A message between nodes that run [`FirstLive`].
+    /// A message between nodes that use the [`FirstLive`] strategy.
     FirstLive(steps::first_live::Heartbeat),
-    /// A message between nodes that run [`Lease`].
+    /// A message between nodes that use the [`Lease`] strategy.
     Lease(message::Envelope),
 }
 
@@ -78,8 +79,8 @@ impl LeaderElection {
         Self::FirstLive(FirstLive::new(cx))
     }
 
-    /// Like [`first_live`](Self::first_live), but a node needs heartbeats from a majority in order to recognize any
-    /// leader.
+    /// Like [`first_live`](Self::first_live), but the node recognizes a leader only while it receives heartbeats from a
+    /// majority.
     pub fn majority(cx: &Context) -> Self {
         Self::FirstLive(FirstLive::with_majority(cx))
     }
@@ -109,7 +110,7 @@ impl Node for LeaderElection {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         match (request, self) {
-            // Do not await between looking up the leader and replying, because the lease could expire in the meantime.
+            // There must be no `.await` between the lookup and the reply, because a lease could expire in the meantime.
             (Request::Leader, _) => {
                 let (leader, term) = self
                     .leader(cx)
@@ -137,7 +138,7 @@ impl Node for LeaderElection {
     }
 }
 
-/// Reports this node's role, its term and the leader that it knows, so that the test harness can display them.
+/// Reports this node's role, term and current leader to the test harness, which displays them.
 fn report_election_state(
     cx: &Context,
     leader: Option<(NodeId, Term)>,
@@ -154,15 +155,15 @@ fn report_election_state(
     });
 }
 
-/// Returns each node's position in the node list of the `init` message. IDs are compared by position rather than as
-/// strings, so that `n10` comes after `n9`.
+/// Returns each node's position in the node list of the `init` message. The strategies rank nodes by position, because
+/// comparing IDs as strings would put `n10` before `n9`.
 fn positions_by_node(cx: &Context) -> BTreeMap<NodeId, usize> {
     cx.nodes().iter().cloned().zip(0..).collect()
 }
 
-/// Returns a term that is higher than `highest_seen`. The strategies that do not persist terms use this function.
+/// Returns a term that is higher than `highest_seen`. This function is for strategies that do not store terms on disk.
 ///
-/// The term is never less than the wall-clock time in milliseconds, so terms usually keep increasing across a restart.
+/// The result is at least the wall-clock time in milliseconds, so terms usually keep increasing across a restart.
 /// However, a restarted node may reuse a term if its clock has jumped backward.
 fn next_wall_clock_term(cx: &Context, highest_seen: Term) -> Term {
     let wall_clock = cx.wall_clock().as_millis() as Term;

@@ -11,12 +11,12 @@ use raft::FileDisk;
 /// A node that takes part in leader election.
 #[derive(Parser)]
 struct Arguments {
-    /// The step of the lesson to run. The default is the final solution.
+    /// Which step of the lesson to run. The default is the final solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "lease")]
     strategy: Strategy,
 
-    /// Directory for terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if set. Otherwise the
-    /// data is temporary and does not survive a restart. Used by --strategy lease.
+    /// Directory that stores election terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
+    /// set. Otherwise the data is temporary and does not survive a restart. Used by --strategy lease.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 

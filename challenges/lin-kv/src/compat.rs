@@ -1,6 +1,7 @@
 //! Public items that exist only for backward compatibility. The lin-kv lesson and the `lin-kv` binary do not use them.
 
-/// Lets the one-file Raft solution (`simple.rs`) run inside a `StepNode`, the wrapper that the steps of the lesson use.
+/// Lets the one-file Raft solution (`simple.rs`) run inside a `StepNode`. The lesson builds up its solution in several
+/// steps, and `StepNode` wraps one such step to make it a node.
 pub mod small_raft {
     use glomers::{Context, Node, Result};
 

@@ -1,7 +1,8 @@
 //! A replicated, linearizable key-value store. To clients, each key behaves like a single register.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - Module [`steps`] contains the earlier steps of the lesson in `README.md`: `copies`, `primary` and `successor`.
+//! - Module [`steps`] contains the implementations that the lesson (`README.md`) presents on the way to the solution:
+//!   `copies`, `primary` and `successor`.
 //! - Module [`hardened`] contains [`LinKv`], the default solution, which builds on the [`raft`] crate.
 
 pub mod hardened;

@@ -15,8 +15,8 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "raft")]
     strategy: Strategy,
 
-    /// Directory for the Raft logs, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if set. Otherwise each
-    /// start uses a new temporary directory, so a restart loses the log. Used by --strategy raft.
+    /// Directory for the Raft logs, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if set. Otherwise a node
+    /// creates a new temporary directory at startup, so a restart loses the log. Used by --strategy raft.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 

@@ -19,14 +19,14 @@ use std::ops::Range;
 use glomers::prelude::*;
 use glomers::sync::oneshot;
 
-/// How long a server waits for a leader before it starts an election. This must be much longer than
-/// a round trip. Each wait is random, so that one server usually times out first (§5.2).
+/// How long a server waits to hear from a leader before it starts an election. This must be much
+/// longer than a round trip. Each wait is random, so that servers rarely time out together (§5.2).
 const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(500)..Duration::from_millis(1000);
 
 /// The time between heartbeats. It is short enough that one lost heartbeat causes no election.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The timer resolution. With a longer tick, servers would more often time out simultaneously.
+/// The timer resolution. A longer tick would make simultaneous election timeouts more likely.
 const TICK: Duration = Duration::from_millis(10);
 
 type Term = u64;
@@ -58,7 +58,7 @@ pub struct Server {
     next_index: BTreeMap<NodeId, Index>,
     /// On a leader: the highest index that each follower has acknowledged. It never moves back.
     match_index: BTreeMap<NodeId, Index>,
-    /// The clients that are waiting for a result, keyed by log index. They wait across terms.
+    /// The clients that await a result, keyed by log index. A new term does not clear this map.
     clients: BTreeMap<Index, oneshot::Sender<Result<Reply>>>,
 }
 
@@ -157,8 +157,8 @@ impl Server {
         cx.send(cx.sender(), &Request::RequestVoteReply(reply));
     }
 
-    /// Accepts the sender as leader if its term is current. Stores its entries if this log has the
-    /// entry that precedes them. The two logs then match up to the last new entry (§5.3).
+    /// Accepts the sender as leader if `rpc.term` is current. Stores the new entries if the local
+    /// log has the entry that precedes them. The logs then agree through the last new entry (§5.3).
     fn on_append_entries(&mut self, rpc: AppendEntries, cx: &Context) {
         self.observe_term(rpc.term, cx);
         let is_from_leader = rpc.term == self.current_term;
@@ -287,7 +287,7 @@ impl Server {
         self.replicate(cx);
     }
 
-    /// Appends a client's operation. The returned channel gets the result once the entry commits.
+    /// Appends a client's operation. Returns a channel that yields the result after the commit.
     fn propose(&mut self, operation: Operation, cx: &Context) -> oneshot::Receiver<Result<Reply>> {
         let term = self.current_term;
         self.log.push(Entry { term, operation });
@@ -299,7 +299,7 @@ impl Server {
         result
     }
 
-    /// Sends every follower its new entries, or a heartbeat if there are none.
+    /// Sends any new entries to every follower. A request without entries serves as a heartbeat.
     fn replicate(&mut self, cx: &Context) {
         for follower in cx.peers() {
             self.send_append_entries(follower, cx);
@@ -476,7 +476,7 @@ impl Raft {
         }
     }
 
-    /// Appends an operation to the log and waits for its result. Fails on any node but the leader.
+    /// Appends an operation to the log and waits for its result. Only the leader can do this.
     async fn execute(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
         if self.server.borrow().role != Role::Leader {
             return Err(Error::temporarily_unavailable("no leader is available"));

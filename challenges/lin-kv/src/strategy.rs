@@ -1,5 +1,5 @@
-//! Selects an implementation of the store by name. The lesson in `README.md` develops these implementations step by
-//! step.
+//! Selects an implementation of the key-value store by name. The lesson in `README.md` develops these implementations
+//! step by step.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -45,9 +45,10 @@ impl Strategy {
         Ok(match self {
             Self::Copies => AnyNode::new(StepNode(Copies::default())),
             Self::Primary => AnyNode::new(StepNode(Primary::default())),
+            // `alone` means that the primary does not wait for a quorum.
             Self::Successor => AnyNode::new(StepNode(Successor::alone())),
             Self::Majority => AnyNode::new(StepNode(Successor::with_majority(cx))),
-            // `Watched` wraps the one-file Raft, and reports its state for the diagrams.
+            // `Watched` wraps the Raft node in `simple.rs`, and reports that node's state for the lesson's diagrams.
             Self::Simple => AnyNode::new(Watched::new(cx)),
             Self::Raft => AnyNode::new(LinKv::new(cx, disk()?, options)?),
         })

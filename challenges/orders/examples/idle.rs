@@ -1,6 +1,6 @@
 //! Measures a node's memory use twice: after 1,000 orders, and after 1,000,000 orders. In both cases, 1,000 orders are
-//! *active*, which means that they were requested recently. All other orders are *idle*, and the node moves them from
-//! memory to an archive on disk.
+//! *active*, which means that the node has recently received a request for them. All other orders are *idle*, and the
+//! node moves them from memory to an archive on disk.
 //!
 //! This program starts the release build of `orders` as a single-node cluster that writes to a real disk. To run it,
 //! use `cargo build --release -p orders && cargo run --release -p orders --example idle`. An optional argument sets the
@@ -16,18 +16,18 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-/// The number of orders that this program keeps active by requesting them repeatedly.
+/// The number of orders that this program keeps active. It does so by resending their requests.
 const ACTIVE_ORDERS: u64 = 1000;
 
 /// The maximum number of requests in flight.
 const MAX_IN_FLIGHT: usize = 200;
 
 /// The value of the node's `--idle` option. An order becomes idle after this many seconds without a request. Thousands
-/// of new orders arrive per second, so the time must be this short to keep the number of active orders near 1,000.
+/// of new orders arrive per second, so a longer time would leave far more than 1,000 orders active.
 const IDLE_SECS: &str = "0.2";
 
-/// The waiting time before a measurement, in seconds. During this time, only the active orders are requested. It must
-/// be longer than `IDLE_SECS`, so that all other orders become idle.
+/// The wait before a measurement, in seconds. During the wait, this program sends requests only for the active orders.
+/// The wait must be longer than `IDLE_SECS`, so that all other orders become idle.
 const SETTLE_SECS: u64 = 10;
 
 /// A node process, with its stdin and stdout.
@@ -117,8 +117,8 @@ impl Node {
     }
 }
 
-/// Returns the request that places order `number`. The order contains one to three of the ten products, and one unit of
-/// each.
+/// Returns the request that places order `number`. There are ten products, and each order asks for one, two or three of
+/// them (one unit each).
 fn order_request(number: u64) -> Value {
     let products = (0..=number % 3).map(|line| format!("p{}", (number + 3 * line) % 10));
     let lines = products.map(|product| json!([product, 1]));

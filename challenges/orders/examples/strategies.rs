@@ -1,5 +1,5 @@
-//! Compares the replication strategies of the `orders` challenge in simulation. Run it with `make orders`. To run only
-//! some scenarios, pass a substring of their names as the argument.
+//! Compares the replication strategies of the `orders` challenge in simulation. Run it with `make orders`. An optional
+//! argument selects the scenarios whose names contain it.
 
 #[path = "../tests/orders/cluster.rs"]
 mod cluster;
@@ -16,7 +16,7 @@ use orders::Options;
 
 use cluster::{Strategy, cluster_with_size, load};
 
-/// Number of runs per table row.
+/// Number of runs for each combination of scenario and strategy.
 const SEEDS: u64 = 20;
 
 const STRATEGIES: [(&str, Strategy); 6] = [
@@ -35,8 +35,9 @@ const DURATION: Duration = secs(20);
 struct Scenario {
     name: &'static str,
     nodes: usize,
-    /// Number of *spares*: nodes that initially store no shards. They are the last nodes in the node list. Only the
-    /// `sharded` strategy supports spares. The other strategies treat all nodes alike.
+    /// Number of *spares*. A spare initially stores no data, and can replace a dead node. The spares are the last nodes
+    /// in the node list. Only the `sharded` strategy supports spares, and the other strategies treat them as ordinary
+    /// nodes.
     spares: usize,
     faults: fn() -> Vec<Schedule>,
 }
@@ -53,8 +54,8 @@ const SCENARIOS: [Scenario; 5] = [
         nodes: 7,
         spares: 2,
         faults: || {
-            // The nodes stay dead for as long as clients generate load. Afterward they must restart, because the final
-            // reads query every node.
+            // "For good" means until the clients stop generating load. The nodes must restart after that, because the
+            // final reads query every node.
             let kill = |node, time| Kill::of(Target::Node(node)).between(time, DURATION);
             vec![kill(0, secs(3)), kill(1, secs(10))]
         },
@@ -84,13 +85,13 @@ impl Scenario {
         let load = load().rate(200.0).concurrency(50).time_limit(DURATION);
         simulation.run(match self.spares {
             0 => load,
-            // Omit the usual fault-free period at the end, so that the killed nodes stay dead.
+            // Omit the usual fault-free period at the end, which would restart the killed nodes early.
             _ => load.fault_free_tail(secs(0)),
         })
     }
 }
 
-/// The metrics of one table row.
+/// The metrics of one strategy in one scenario.
 #[derive(Default)]
 struct Metrics {
     /// Number of orders that got a successful reply, summed over all runs.

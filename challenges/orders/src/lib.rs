@@ -1,15 +1,15 @@
 //! An online shop that runs on sharded Raft groups. Each order removes products from the stock. A payment may arrive
 //! before or after the order that it pays for. Any node can serve any request.
 //!
-//! - A consistent-hash [`Ring`] assigns each product and each order to a shard, and each shard to three nodes (module
-//!   `placement`).
+//! - Module `placement` uses a consistent-hash [`Ring`] to assign each product and each order to a shard. It also
+//!   assigns each shard to three nodes.
 //! - Module [`shop`] defines the state machine of a shard.
 //! - Module `consensus` replicates that state machine, with one Raft group per shard. All groups on a node share one
-//!   log file. The groups also move shards away from dead nodes, and onto nodes that have just joined (module
-//!   `registration`).
-//! - Module [`archive`] stores the orders that were evicted from memory because they were idle.
+//!   log file. The module also moves shards off dead nodes and onto new nodes.
+//! - Module `registration` lets new nodes join the cluster.
+//! - Module [`archive`] stores idle orders, so that they can be evicted from memory.
 //! - Module `node` routes requests to shard leaders.
-//! - Module `orders` coordinates the three phases of an order: *reserve*, *settle* and *decide*.
+//! - Module `orders` coordinates each order across shards, using two-phase commit.
 //!
 //! The README builds up to this solution in steps. [`Strategy`] lists the steps, and module `steps` implements them.
 //! The steps reuse as much of the final solution's code as possible. Some steps use primary-backup replication (module
@@ -52,21 +52,21 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 pub struct Options {
     /// Number of shards. Must be the same on all nodes and across restarts.
     pub shards: u32,
-    /// Time after which a client's request fails. Should be less than the client's own timeout.
+    /// How long the node works on a client's request before it gives up. Should be less than the client's own timeout.
     pub request_timeout: Duration,
     /// Number of spare nodes. The spares are the last nodes in the node list. They start without shards, and are
     /// assigned shards after they register with the cluster. The number must be the same on all nodes.
     pub spares: usize,
-    /// Time until the first spare registers, and also the time between one registration and the next. If it is zero,
-    /// all spares register as soon as they start.
+    /// The spares register one at a time, and this is the delay before each registration. If it is zero, all spares
+    /// register as soon as they start.
     pub join_interval: Duration,
     /// How long a node may be unresponsive before its replicas move to other nodes. If it is `None`, an unresponsive
     /// node keeps its replicas forever.
     pub replace_after: Option<Duration>,
     /// How long an order must go without requests before it may be evicted from memory.
     pub idle: Duration,
-    /// The log file is compacted into a snapshot when it has grown too large. This is the minimum size, in bytes, that
-    /// counts as too large. Other events can trigger compaction earlier.
+    /// The node compacts its log file when the file grows too large. A file smaller than this many bytes never counts
+    /// as too large, but it can still be compacted for another reason, such as evicting idle orders.
     pub log_bytes_min: u64,
 }
 
@@ -92,7 +92,7 @@ impl Default for Options {
     reason = "the workload's protocol documents these fields"
 )]
 pub enum Request {
-    /// Adds stock.
+    /// Adds stock. The field `restock` is the unique ID of this operation.
     Restock {
         restock: String,
         product: String,
@@ -111,11 +111,12 @@ pub enum Request {
     Stock { product: String },
     /// Reads the sales statistics of a product.
     Statistics { product: String },
-    /// A batch of messages between a node and shard leaders. It can hold both requests and replies.
+    /// A batch of requests to shard leaders and replies from shard leaders.
     Shards(batching::ShardsMessage),
-    /// Sales statistics, sent to a node that does not store these products itself.
+    /// The sales statistics of a shard's products. The shard's leader sends them to nodes that have no replica of the
+    /// shard.
     Sales(statistics::SalesMessage),
-    /// Lists the nodes that have joined the cluster.
+    /// Announces which nodes have joined the cluster.
     Joined(registration::JoinedMessage),
     /// A message between the Raft groups of two nodes.
     Raft(consensus::Message),
@@ -178,7 +179,7 @@ pub enum OrderStatus {
     Accepted,
     /// At least one line exceeded the available stock.
     Rejected,
-    /// Accepted and paid.
+    /// The order was accepted and has been paid for.
     Paid,
 }
 
@@ -189,7 +190,7 @@ enum Shop {
     OneNode(ShopNode<OneNode>),
     PrimaryBackup(ShopNode<PrimaryBackup>),
     Consensus(ShopNode<Groups>, Registration),
-    /// Like `Consensus`, but each shard sells its part of an order independently.
+    /// Like `Consensus`, but without two-phase commit. Each shard sells its part of an order independently.
     IndependentParts(ShopNode<Groups>, Registration),
 }
 
@@ -226,8 +227,8 @@ impl Orders {
         Ok(Self(Shop::IndependentParts(node, registration)))
     }
 
-    /// Creates a node for the strategy in which the first node of the cluster keeps all stock in memory. The other
-    /// nodes forward their requests to that node.
+    /// Creates a node for an unreplicated shop. The cluster's first node keeps all stock in memory, and the other nodes
+    /// forward their requests to it.
     pub fn one_node(cx: &Context, options: &Options) -> Self {
         let replicas = OneNode::new(cx);
         let contacts = replicas.contacts();
@@ -237,14 +238,15 @@ impl Orders {
     }
 
     /// Creates a node that elects a primary with the Bully algorithm. The primary replicates its commands to all live
-    /// nodes. This strategy oversells during a partition.
+    /// nodes. During a partition, this strategy can sell more items than are in stock.
     pub fn bully(cx: &Context, options: &Options) -> Self {
         let members: BTreeMap<ShardId, _> = [(0, cx.nodes().to_vec())].into();
         Self::with_primary_backup(cx, HighestId::new(cx), members, options)
     }
 
-    /// Creates a node for the strategy in which each shard's primary is its first live replica. This strategy oversells
-    /// during a partition, and loses unreplicated commands in a crash.
+    /// Creates a node that uses a consistent-hash ring to assign a list of replicas to each shard. The first live
+    /// replica in the list acts as the shard's primary. This strategy can oversell during a partition, and it loses
+    /// unreplicated commands in a crash.
     pub fn ring(cx: &Context, options: &Options) -> Self {
         let members = Placement::new(options.shards, cx.nodes(), 0).initial_replicas();
         Self::with_primary_backup(cx, FirstLive, members, options)
@@ -270,7 +272,8 @@ fn create_raft_node(
 ) -> Result<(ShopNode<Groups>, Registration)> {
     let placement = Placement::new(options.shards, cx.nodes(), options.spares);
     let registration = Registration::new(cx, &placement, options);
-    // `contacts` lists, for each shard, the nodes that may hold a replica. If shards can move, that is every node.
+    // `contacts` maps each shard to the nodes that may hold a replica of it. If shards can move, any node may hold a
+    // replica.
     let contacts = if options.replace_after.is_some() || placement.has_spares() {
         placement.contacts()
     } else {

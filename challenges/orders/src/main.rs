@@ -37,8 +37,8 @@ struct Arguments {
     #[arg(long, value_name = "SECONDS", default_value = "0", value_parser = parse_seconds)]
     join_interval: Duration,
 
-    /// Seconds that a node may be unresponsive before its replicas move to other nodes. By default they never move.
-    /// Used by the strategy `sharded`.
+    /// Seconds that a node may be unresponsive before its replicas move to other nodes. By default, no node is
+    /// replaced. Used by the strategy `sharded`.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     replace_after: Option<u64>,
 

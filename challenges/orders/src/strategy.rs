@@ -1,5 +1,7 @@
 //! The values of `--strategy`: the ways to implement a shop that sells products from a limited stock. The lesson
-//! (`README.md`) presents them in this order.
+//! (`README.md`) presents these strategies one after another.
+//!
+//! Some strategies divide the products into groups, called *shards*, which are replicated separately.
 
 use clap::ValueEnum;
 use glomers::{Context, Result};
@@ -26,8 +28,10 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the Raft-based strategies call `storage`. That callback opens
-    /// the disk that holds the Raft logs, and the files in which old orders are archived.
+    /// Creates a node that follows this strategy.
+    ///
+    /// The `storage` callback returns a disk for the Raft logs and an archive for old orders. Only the Raft-based
+    /// strategies call it.
     ///
     /// # Errors
     ///

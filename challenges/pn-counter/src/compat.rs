@@ -1,6 +1,6 @@
-//! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
+//! Public items kept for backward compatibility. Neither the binary nor the lesson in `README.md` uses them.
 
-/// Adapts the one-file solution (`simple.rs`) to the `Step` trait.
+/// Adapts the one-file solution (`simple.rs`) to `Step`, the trait that the lesson's intermediate solutions implement.
 pub mod merge {
     use glomers::{Context, Node};
 
@@ -11,7 +11,7 @@ pub mod merge {
     /// whenever it restarts. `Merge` is an old name for `Counter`.
     pub type Merge = Counter;
 
-    /// A gossip message with all totals that the sender knows. `Known` is an old name for `Gossip`.
+    /// A gossip message. It contains every total that the sender knows. `Known` is an old name for `Gossip`.
     pub type Known = Gossip;
 
     impl Step for Merge {

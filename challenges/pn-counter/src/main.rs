@@ -1,4 +1,5 @@
-//! The `pn-counter` binary. It runs either the final solution or an earlier step of the lesson in the crate's README.
+//! The `pn-counter` binary. The crate's README is a lesson that develops the counter in several steps. The binary can
+//! run the final solution or any earlier step.
 
 use std::process::ExitCode;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! The values of `--strategy`: the ways to replicate the counter. The lesson (`README.md`) presents them in this order.
+//! Defines the values of `--strategy`. Each is a way to replicate the counter. They appear in the same order as in the
+//! lesson (`README.md`).
 
 use clap::ValueEnum;
 use dissemination::Windows;
@@ -14,13 +15,13 @@ use crate::{PnCounter, ROUND};
 /// How nodes replicate the counter. Each strategy is a step of the lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Send each delta once. Wrong: a lost message loses the delta.
+    /// Send each delta (the amount of an add) once. Wrong: a lost message loses the delta.
     Changes,
     /// Resend each delta until it is acknowledged. Wrong: a delta can be counted twice.
     Retry,
     /// Each node gossips the total of its own deltas. Wrong: a restart resets that total.
     Totals,
-    /// The one-file solution: gossip all totals, and start a separate total after each restart.
+    /// The one-file solution: each node gossips all totals, and starts a new total of its own after a restart.
     #[value(alias = "merge")]
     Simple,
     /// Gossip in periodic batches (rounds), and send only the totals that the receiver lacks.

@@ -1,5 +1,5 @@
-//! The wire format of a packet. A packet may carry a *note* for the admission protocol, which decides when a server
-//! with an empty disk may vote.
+//! The wire format of Raft messages. An envelope holds a Raft packet and, optionally, a *note*. A note is a message of
+//! the admission protocol, which decides when a server with an empty disk may vote.
 
 use serde::{Deserialize, Serialize};
 

@@ -17,7 +17,7 @@
 //!    [`FileDisk`] uses real files. [`Disks`] provides simulated disks, which lose unsynced bytes in a crash.
 //! 4. Modules `admission` and `envelope` handle a server that starts with an empty disk. Such a server may have
 //!    forgotten earlier votes and acknowledgements. [`Admission`] keeps the server out of the protocol until it can
-//!    take part without breaking those promises.
+//!    take part without contradicting those votes and acknowledgements.
 //! 5. Modules `session` and `replica` serve clients. [`Replica`] runs all of the above inside a Maelstrom node. It
 //!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and serves linearizable reads
 //!    ([`Replica::read`]).
@@ -106,7 +106,7 @@ pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
     Purpose, Report, Status,
 };
-// The deprecated re-exports keep the names from earlier releases working.
+// The deprecated re-exports exist only for backward compatibility.
 #[expect(deprecated, reason = "a released name")]
 pub use self::compat::Standing;
 pub use self::disk::{

@@ -27,12 +27,12 @@ impl<C> Default for Log<C> {
 }
 
 impl<C: Clone> Log<C> {
-    /// Returns the index of the last entry, or 0 if the log is empty.
+    /// Returns the index of the last entry, even if the snapshot has replaced that entry. Returns 0 for a new log.
     pub fn last_index(&self) -> Index {
         self.last_included_index + self.entries.len() as Index
     }
 
-    /// Returns the term of the last entry, or 0 if the log is empty.
+    /// Returns the term of the last entry, even if the snapshot has replaced that entry. Returns 0 for a new log.
     pub fn last_term(&self) -> Term {
         self.entries
             .last()
@@ -71,8 +71,8 @@ impl<C: Clone> Log<C> {
         latest_first.find(|(entry_index, _)| *entry_index <= index)
     }
 
-    /// Returns consecutive entries, starting at `index`, up to a total size of `max_bytes`. The first entry is always
-    /// included, even if it is too large.
+    /// Returns as many entries from `index` onward as fit in `max_bytes`. The first entry is always included, even if
+    /// it is too large.
     pub fn entries_from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
     where
         C: Command,
@@ -104,8 +104,7 @@ impl<C: Clone> Log<C> {
     /// Panics if the entry would leave a gap or if the snapshot already covers its index.
     pub fn store(&mut self, entry: Entry<C>) {
         let position = entry.index.checked_sub(self.last_included_index + 1);
-        let position =
-            position.expect("an entry that a snapshot includes is never replaced") as usize;
+        let position = position.expect("entries in the snapshot are never replaced") as usize;
         assert!(position <= self.entries.len(), "a log has no gaps");
         self.entries.truncate(position);
         while self
@@ -119,8 +118,8 @@ impl<C: Clone> Log<C> {
         self.entries.push(entry);
     }
 
-    /// Removes the entries that a new snapshot covers. Keeps the later entries if the log has an entry with the given
-    /// index and term. Otherwise discards the whole log (Figure 13, rules 6 and 7).
+    /// Removes the entries that a new snapshot covers. If the log has an entry with the given index and term, the
+    /// entries after it are kept. Otherwise the whole log is discarded (Figure 13, rules 6 and 7).
     pub fn compact(&mut self, last_included_index: Index, last_included_term: Term) {
         if last_included_index <= self.last_included_index {
             return;
@@ -142,14 +141,14 @@ impl<C: Clone> Log<C> {
     ///
     /// # Errors
     ///
-    /// Returns `Appended::Conflict` if the log has no such entry. If the entry at that index has a different term, the
-    /// error contains the first index of that term. The leader can then back up by a whole term per rejection, instead
-    /// of by one entry (end of §5.3).
+    /// Returns `Appended::Conflict` if the log has no such entry. If the entry at that index has a conflicting term,
+    /// the error contains the index at which the conflicting term begins. The leader can then back up by a whole term
+    /// per rejection, instead of by one entry (end of §5.3).
     pub fn check(&self, prev_log_index: Index, prev_log_term: Term) -> Result<(), Appended> {
         let (term, index) = match self.term_at(prev_log_index) {
             Some(term) if term == prev_log_term => return Ok(()),
-            // The entry is inside the snapshot, so it matches: a snapshot includes only committed entries, and every
-            // leader has all committed entries.
+            // The snapshot covers this index. A snapshot includes only committed entries, and every leader has all
+            // committed entries, so the logs must match here.
             None if prev_log_index < self.last_included_index => return Ok(()),
             None => (None, self.last_index() + 1),
             Some(term) => (Some(term), self.first_index_of_term(term)),

@@ -62,7 +62,8 @@ pub enum Rpc<C> {
     PreVoteReply {
         /// True means that the candidate may hold its election.
         granted: bool,
-        /// The responder's configuration. It is sent only if the candidate is not a voter in that configuration.
+        /// The responder's configuration. It is sent only to a candidate that is not a voter, so that a removed server
+        /// learns who the current voters are.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         voters: Option<Voters>,
     },
@@ -124,8 +125,8 @@ pub enum Rpc<C> {
         last_included_index: Index,
         /// Number of bytes of the snapshot that the follower has.
         received: usize,
-        /// True if the follower has installed the snapshot or is already past it. The follower then needs no more
-        /// chunks.
+        /// True if the follower needs no more chunks, because it has installed the snapshot or already has the entries
+        /// that the snapshot covers.
         installed: bool,
     },
     /// Forwards client commands from a follower to the leader.
@@ -135,8 +136,8 @@ pub enum Rpc<C> {
     },
     /// Asks the leader for a read index. The follower must apply its log up to that index before it serves the read.
     ///
-    /// The request also helps the leader confirm that it still leads. It proves that the follower had not seen a later
-    /// term when it sent the request.
+    /// The request also helps confirm the receiver's leadership, because it proves that the follower had not yet seen a
+    /// later term.
     ReadIndex {
         /// Identifier of the read.
         id: ReadId,

@@ -9,20 +9,20 @@ use serde::{Deserialize, Serialize};
 use crate::log::Log;
 use crate::message::{Entry, Index, Snapshot, Term, Voters};
 
-/// A change to the persistent state.
+/// A change to the persistent state. `C` is the type of the commands in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Record<C> {
-    /// The server enters a term or votes in it.
+    /// The server enters a new term, or casts its vote in the current term.
     Term {
         /// The latest term the server has seen.
         current_term: Term,
         /// The candidate that the server voted for in that term, if any.
         voted_for: Option<String>,
     },
-    /// The log stores the entry at the entry's index, and drops all later entries.
+    /// The server writes an entry to the log at that entry's index, and deletes all later entries.
     Entry(Entry<C>),
-    /// The snapshot replaces all entries up to and including its `last_included_index`.
+    /// A snapshot replaces all entries up to and including its `last_included_index`.
     Snapshot(Snapshot),
 }
 

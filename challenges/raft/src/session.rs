@@ -5,12 +5,14 @@
 //! respond. A command may therefore enter the log twice. The node gives each command a globally unique ID, called a
 //! *stamp*, which reveals such duplicates.
 //!
-//! The replicated state records the stamps and outputs of executed commands. A node that installs a snapshot skips some
-//! log entries, but finds their outputs in the snapshot, and so can still answer its clients.
+//! The replicated state records the stamps and outputs of executed commands. A node that installs a snapshot never
+//! applies the log entries that the snapshot replaces. It can still answer its clients, because the snapshot contains
+//! the outputs.
 //!
 //! The session state is bounded. Each stamp includes `oldest`, the lowest sequence number for which the node still
-//! awaits an output. The node has *abandoned* all commands with lower numbers, so their outputs are removed. If an
-//! abandoned command is committed later, it is skipped, whether or not it is a duplicate.
+//! awaits an output. The node no longer waits for the commands with lower numbers, so their outputs are removed. Such
+//! commands are called *abandoned*. If an abandoned command is committed later, it is skipped, whether or not it is a
+//! duplicate.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -25,8 +27,8 @@ use crate::message::Command;
 /// A command with its stamp. The fields `node`, `boot` and `sequence` together identify the command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Stamped<C> {
-    /// The name of the node whose client sent the command. A [`Replica`](crate::Replica) appends the ID of the node's
-    /// disk to this name.
+    /// The name of the node whose client sent the command. A [`Replica`](crate::Replica) appends its disk ID to this
+    /// name, so that stamps stay unique after a disk is replaced.
     pub node: Rc<str>,
     /// The node's *boot count*: how many times the node had started when it accepted the command.
     pub boot: u64,
@@ -58,7 +60,7 @@ impl<C: Serialize> Command for Rc<Stamped<C>> {
     fn size_bytes(&self) -> usize {
         *self.size_bytes.get_or_init(|| {
             let mut counter = ByteCounter(0);
-            // A command that cannot be serialized is not sent either, so its size does not matter.
+            // Ignore errors. If a command cannot be serialized, it is never sent, so its size does not matter.
             let _ = serde_json::to_writer(&mut counter, &**self);
             counter.0
         })

@@ -2,13 +2,14 @@
 //!
 //! A *frame* holds all the data of one write, preceded by a length and a checksum. Each frame is synced before the next
 //! is written, so a crash can tear only the last frame. The server sends no message that depends on a frame until that
-//! frame is synced. Recovery can therefore safely discard a torn frame, and does so with a diagnostic message.
+//! frame is synced. Recovery can therefore safely discard a torn frame. A diagnostic message reports the discarded
+//! bytes.
 //!
 //! Recovery treats three cases as corruption rather than as a torn write:
 //!
 //! - A damaged frame is followed by an intact frame.
-//! - A damaged frame begins within the disk's [synced length](Disk::synced_length), the part that is known to have been
-//!   synced.
+//! - A damaged frame begins in the part of the log that is known to have been synced. The disk records the size of that
+//!   part as its [synced length](Disk::synced_length).
 //! - The log is shorter than the synced length.
 //!
 //! In these cases, votes and entries may be missing, which would endanger the whole cluster. The server therefore
@@ -35,14 +36,14 @@ const MAGIC: [u8; 4] = *b"RAFT";
 const HEADER_BYTES: usize = 12;
 
 /// The log is due for compaction once it has grown by this factor since the last compaction. *Compaction* rewrites the
-/// log from a snapshot. A smaller factor causes more snapshots, and a larger factor lengthens recovery. With a factor
-/// of 4, compaction increases the total bytes written by about a third.
+/// whole log as a single frame, using a snapshot in place of old entries. A smaller factor causes more snapshots, and a
+/// larger factor lengthens recovery. With a factor of 4, compaction increases the total bytes written by about a third.
 const MAX_GROWTH_FACTOR: u64 = 4;
 
-/// A leader postpones compaction while a lagging follower still needs the leader's entries, but only until the log
-/// reaches this multiple of the compaction threshold.
+/// A leader postpones compaction while a lagging follower still needs old entries. Once the log reaches this multiple
+/// of the compaction threshold, the leader compacts it anyway.
 ///
-/// This gives the follower time to receive a snapshot. The follower can catch up as long as
+/// The postponement gives the follower time to receive a snapshot. The follower can catch up as long as
 /// `write_rate <= MAX_GROWTH_FACTOR * MAX_POSTPONEMENT_FACTOR * transfer_rate`. Here `write_rate` is how fast the
 /// leader's log grows, and `transfer_rate` is how fast the snapshot is sent.
 const MAX_POSTPONEMENT_FACTOR: u64 = 16;
@@ -57,12 +58,12 @@ type AdmissionStates = BTreeMap<u32, AdmissionState>;
 struct Frame<R> {
     /// The boot number: how many times this server has started.
     boot: u64,
-    /// The application's [settings](Wal::store_settings), if it stores any. They are present only in the first frame
-    /// that the server writes after it starts, and in the frame that a rewrite produces.
+    /// The application's [settings](Wal::store_settings), if it stores any. Only two kinds of frames contain the
+    /// settings: the first frame after each start, and the frame that `Wal::rewrite` writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     settings: Option<Value>,
-    /// The [admission states](Wal::store_admission_state) that have changed since the previous frame. A rewrite stores
-    /// all admission states.
+    /// The [admission states](Wal::store_admission_state) that have changed since the previous frame. `Wal::rewrite`
+    /// stores all admission states, changed or not.
     #[serde(default, skip_serializing_if = "AdmissionStates::is_empty")]
     #[serde(rename = "standings")]
     admission_states: AdmissionStates,
@@ -176,8 +177,8 @@ impl Wal {
     }
 
     /// Like [`recover`](Self::recover), but passes the records to `replay` in the order in which they were written. The
-    /// caller chooses the record type, so it can use a type that holds the records of several servers in one log.
-    /// Returns the log, and a diagnostic message if a torn frame was truncated.
+    /// caller chooses the record type `R`. With a suitable type, several servers can share one log. Returns the log,
+    /// and a diagnostic message if a torn frame was truncated.
     ///
     /// # Errors
     ///
@@ -191,8 +192,8 @@ impl Wal {
     }
 
     /// Performs only the read phase of [`recover_records`](Self::recover_records), and leaves the disk unchanged. The
-    /// caller can then check other files that the records refer to, and can refuse to start before anything is
-    /// modified.
+    /// records may refer to other files. The caller can check those files next, and can still refuse to start without
+    /// having modified anything.
     ///
     /// # Errors
     ///
@@ -304,13 +305,13 @@ impl Wal {
         self.size_bytes > self.compaction_threshold()
     }
 
-    /// Deprecated name of [`Self::should_compact`].
+    /// A deprecated alias for [`Self::should_compact`].
     #[deprecated(since = "0.2.0", note = "renamed to `should_compact`")]
     pub fn is_long(&self) -> bool {
         self.should_compact()
     }
 
-    /// Returns whether the log is so large that it must be compacted now, even if a follower still needs the entries.
+    /// Returns whether the log is so large that it must be compacted now, even if a follower still needs old entries.
     pub(crate) fn must_compact(&self) -> bool {
         self.size_bytes
             > self
@@ -363,8 +364,8 @@ impl Wal {
     }
 }
 
-/// Returns the contents of the first frame and the bytes after it, or `None` if `bytes` does not begin with
-/// an intact frame.
+/// Splits off the first frame, and returns `(frame contents, remaining bytes)`. Returns `None` if `bytes` does not
+/// begin with an intact frame.
 fn next_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (header, after_header) = bytes.split_at_checked(HEADER_BYTES)?;
     let length = u32::from_le_bytes(header[4..8].try_into().ok()?);

@@ -2,8 +2,7 @@
 //! and its reply.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - Module [`steps`] contains the first attempts that the lesson (`README.md`) discusses, in submodules `keys` and
-//!   `whole`.
+//! - Module [`steps`] contains the first attempts at a solution, which the lesson (`README.md`) discusses.
 //! - Module [`hardened`] contains [`RaftNode`], the default solution, which builds on the [`raft`] crate.
 
 pub mod hardened;
@@ -13,7 +12,7 @@ pub mod steps;
 mod simple;
 mod strategy;
 
-#[expect(deprecated, reason = "a released name")]
+#[expect(deprecated, reason = "kept for backward compatibility")]
 pub use hardened::OnLog;
 pub use hardened::lists;
 pub use hardened::lists::{Function, Lists, MicroOp, Transaction};

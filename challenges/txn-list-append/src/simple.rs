@@ -4,12 +4,12 @@
 //! the names of the current leaves. A transaction reads the root and some leaves, stores its
 //! changes as new leaves, and commits by replacing the root with a compare-and-set. If another node
 //! has committed first, the compare-and-set fails and the transaction starts over. This is
-//! *optimistic concurrency control*. Transactions that arrive during a commit are batched.
+//! *optimistic concurrency control*. A node commits its waiting transactions as one batch.
 //!
 //! Nodes talk only to lin-kv and keep only a cache, so they tolerate partitions and crashes. They
-//! do not tolerate a lin-kv outage or duplicated messages. A duplicate compare-and-set fails, and
-//! if that failure arrives first, the node retries a committed transaction and applies it twice.
-//! Other drawbacks are that all writers contend for the root, and old leaves are never deleted.
+//! do not tolerate a lin-kv outage or duplicated messages. If a compare-and-set is duplicated, the
+//! second copy fails. A node that gets this error before the success reply commits the batch twice.
+//! Also, all writers contend for the root, and old leaves are never deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,16 +23,16 @@ const LEAF_COUNT: u64 = 64;
 /// How many times a node tries to commit a batch before it replies with error 30 (`txn-conflict`).
 const MAX_ATTEMPTS: u32 = 100;
 
-/// The maximum pause after a batch. Without it, a commit that times out would cause a long pause.
+/// The longest pause after a commit. Below this limit, a slower commit causes a longer pause.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
 /// Maps each leaf's number to its current name, which is its lin-kv key. Empty leaves are omitted.
 type Root = BTreeMap<u64, String>;
 
-/// Maps each key (as JSON text) to its list. A key's hash determines which leaf holds the key.
+/// Maps each list's key (as JSON text) to the list. The key's hash determines the leaf.
 type Leaf = BTreeMap<String, Vec<Value>>;
 
-/// Leaves by name.
+/// Maps each leaf's name to its contents.
 type Cache = BTreeMap<String, Leaf>;
 
 type Transaction = Vec<MicroOp>;
@@ -49,7 +49,7 @@ pub enum Reply {
     TxnOk { txn: Transaction },
 }
 
-/// One read or append, as a function, a key and a value: `["r", 1, null]` or `["append", 1, 5]`.
+/// One read or append: `[function, key, value]`, such as `["r", 1, null]` or `["append", 1, 5]`.
 #[derive(Serialize, Deserialize)]
 pub struct MicroOp(Function, Value, Value);
 
@@ -100,7 +100,7 @@ impl Node for Database {
             for (txn, client) in batch.into_iter().zip(clients) {
                 let _ = client.send(outcome.clone().map(|()| Reply::TxnOk { txn }));
             }
-            // Pause so that other nodes can commit. Otherwise this node's warm cache always wins.
+            // Pause, or this node would win every race for the root, because its cache is warm.
             let factor = cx.peers().len() as f64 * cx.rng().random_range(0.0..2.0);
             let pause = start.elapsed().mul_f64(factor);
             cx.sleep(pause.min(MAX_PAUSE)).await;
@@ -108,8 +108,8 @@ impl Node for Database {
     }
 }
 
-/// Commits a batch, and fills in the values that it reads. Only a conflict is retried, because it
-/// had no effect. A timeout is not retried, because the compare-and-set may have succeeded.
+/// Commits a batch, and fills in the results of its reads. Retries after a conflict, which has no
+/// effect. Does not retry after a timeout, because the compare-and-set may have succeeded.
 async fn commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> Result<()> {
     for _ in 0..MAX_ATTEMPTS {
         match try_commit(batch, cache, cx).await {
@@ -120,8 +120,8 @@ async fn commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> R
     Err(Error::txn_conflict("other nodes kept replacing the root"))
 }
 
-/// Executes a batch on the current root. The batch takes effect at the compare-and-set. A read-only
-/// batch skips the compare-and-set, and takes effect when the root is read.
+/// Makes one attempt to commit a batch. The batch takes effect when the compare-and-set succeeds. A
+/// read-only batch needs no compare-and-set, and takes effect when the root is read.
 async fn try_commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> Result<()> {
     let store = cx.lin_kv();
     let root: Root = store.read("root").await?.unwrap_or_default();

@@ -1,5 +1,5 @@
 //! The values of the `--strategy` option. Each value selects one of the solutions from this challenge's lesson
-//! (`README.md`).
+//! (`README.md`). Several solutions store their data in lin-kv, Maelstrom's linearizable key-value service.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};

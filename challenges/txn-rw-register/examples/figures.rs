@@ -15,7 +15,7 @@ use txn_rw_register::Registers;
 /// The parameters of a run.
 struct Scenario {
     nodes: usize,
-    /// The interval at which nodes replicate their writes.
+    /// The length of a replication round. Each node sends out its writes once per round.
     round_ms: u64,
     latency_ms: u64,
     has_partition: bool,

@@ -1,5 +1,4 @@
-//! Public items that exist only so that dependent crates keep compiling. Neither the lesson nor the binary uses these
-//! items.
+//! Public items that exist only so that dependent crates keep compiling. The rest of this crate does not use them.
 //!
 //! Callers may match on [`Strategy`] exhaustively, so a new variant would break them. Add new strategies to [`Variant`]
 //! instead.
@@ -9,15 +8,14 @@ use glomers::{AnyNode, Context};
 
 use crate::Variant;
 
-/// A replication strategy: either a step of the lesson or the hardened solution. [`Variant`] offers the same choices,
-/// plus the simple one-file solution.
+/// A replication strategy. [`Variant`] offers the same choices, plus the one-file solution in `simple.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Do not replicate. Wrong with several nodes: no node sees the others' writes.
+    /// Do not replicate. Flaw: each node sees only its own writes.
     Local,
-    /// Replicate each write separately. Wrong: nodes see partial transactions.
+    /// Replicate each write separately. Flaw: nodes see partial transactions.
     Writes,
-    /// Replicate a transaction's writes together. Wrong: replicas diverge.
+    /// Replicate a transaction's writes together. Flaw: replicas diverge.
     WriteSets,
     /// Give each transaction a logical timestamp. The highest timestamp wins.
     Counters,

@@ -1,10 +1,10 @@
-//! Challenges 6a to 6c: totally available transactions over registers.
+//! Fly.io's challenges 6a to 6c: totally available transactions over registers.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - Module [`steps`] contains the implementations that the lesson develops one after another: `local`, `writes`,
-//!   `write_sets`, `counters` and `clocks`.
+//! - Module [`steps`] contains the implementations that the lesson in `README.md` develops, in this order: `local`,
+//!   `writes`, `write_sets`, `counters` and `clocks`.
 //! - Module [`hardened`] contains [`Registers`], the default solution, which builds on the [`dissemination`] crate.
-//!   The steps reuse the store and the timestamps from `hardened`.
+//!   Module `steps` reuses the store and the timestamps from `hardened`.
 
 pub mod hardened;
 pub mod steps;
@@ -26,8 +26,8 @@ pub use hardened::{ROUND_INTERVAL, Registers, Reply, Request, WriteSet};
 pub use steps::node;
 pub use strategy::Variant;
 
-/// The name of a register.
+/// The key that identifies a register.
 pub type Key = Integer;
 
-/// A register and its new value.
+/// A register's key and its new value.
 pub type Write = (Key, Integer);

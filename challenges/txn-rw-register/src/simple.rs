@@ -6,7 +6,7 @@
 //!
 //! Once per round (100 ms), a node sends its peers a batch of its new writes. A peer applies the whole batch in one
 //! step, so no client sees half of a transaction. If a transaction writes a register twice, other transactions never
-//! see the first value. These guarantees are called *read atomic* isolation, which implies read committed.
+//! see the first value. The result is *read atomic* isolation, which is stronger than read committed.
 //!
 //! This solution survives partitions and lost, duplicated or reordered messages. It does not survive a crash: a
 //! restarted node is empty, and nobody sends it the earlier writes again. Like every totally available store, it allows
@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-/// The time between batches. At 100 ms, two nodes exchange at most 20 batches and 20 replies per second, however high
-/// the load is. A shorter round makes reads fresher, but leaves more batches to retry during a partition.
+/// The time between batches. At 100 ms, a node sends each peer at most 10 new batches per second, regardless of the
+/// load. A shorter round makes reads fresher, but leaves more batches to retry during a partition.
 const ROUND: Duration = Duration::from_millis(100);
 
 /// The name of a register.
@@ -69,8 +69,8 @@ pub struct Write {
 pub struct Registers {
     /// The write with the greatest timestamp for each register.
     latest: RefCell<BTreeMap<Key, Write>>,
-    /// The writes for the next batch. For each register that this node has written in the current round, the map holds
-    /// only the last write.
+    /// The writes that this node has made since its last batch. If the node wrote a register several times, only the
+    /// last write is kept.
     unsent: RefCell<BTreeMap<Key, Write>>,
     /// The greatest time in any timestamp that this node has created or received, in microseconds since the Unix epoch.
     clock: Cell<u64>,
@@ -124,8 +124,8 @@ impl Registers {
         }
     }
 
-    /// Returns a new timestamp, which is greater than any that this node has seen. Isolation requires nothing more. The
-    /// timestamp also keeps up with the wall clock, so that the most recent write wins even after a partition.
+    /// Returns a timestamp greater than any that this node has seen. That alone is enough for isolation. The timestamp
+    /// is also never behind the wall clock, so that the most recent write wins even after a partition.
     fn next_timestamp(&self, cx: &Context) -> Timestamp {
         let wall_clock = cx.wall_clock().as_micros() as u64;
         let time = wall_clock.max(self.clock.get() + 1);

@@ -6,7 +6,8 @@ pub mod node_count {
 
     use crate::steps::node::Step;
 
-    /// Builds each ID from the node's name and a counter. For example, node `n0` issues `n0-1`, `n0-2` and so on.
+    /// Builds each ID from the node's name and a counter (hence the name `NodeCount`). For example, node `n0` issues
+    /// `n0-1`, `n0-2` and so on.
     pub type NodeCount = crate::simple::Generator;
 
     impl Step for NodeCount {

@@ -1,5 +1,5 @@
 //! The `unique-ids` binary. The lesson in this challenge's README builds the solution in steps. The binary runs the
-//! final solution, or the earlier step that `--strategy` selects.
+//! final solution by default, and `--strategy` selects an earlier step.
 
 use clap::Parser;
 use unique_ids::Strategy;

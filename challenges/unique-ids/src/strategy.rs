@@ -1,4 +1,5 @@
-//! The values of `--strategy`. Each value selects a *step*, one of the implementations in the lesson (`README.md`).
+//! The values of `--strategy`. Each value selects one of the implementations (*steps*) that the lesson in `README.md`
+//! presents.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};

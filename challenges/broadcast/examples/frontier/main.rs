@@ -28,8 +28,8 @@ const PUBLISHED_SOLUTIONS: [(&str, f64, f64); 4] = [
     ("star, 100 and 500 ms (DnMllr)", 1.99, 678.0),
 ];
 
-/// The limits that the challenges set. Each entry has the challenge's name, the messages per operation, and the maximum
-/// latency in ms.
+/// The limits that the challenges set. Each entry has the challenge's name, its limit on messages per operation, and
+/// its limit on the maximum latency in ms.
 const LIMITS: [(&str, f64, f64); 2] = [("3d", 30.0, 600.0), ("3e", 20.0, 2000.0)];
 
 fn main() -> io::Result<()> {
@@ -70,6 +70,7 @@ fn main() -> io::Result<()> {
     let (fault_free, partitioned) =
         measure_with_and_without_partitions(|cx: &Context| Variant::Simple.node(cx));
     add_row("simple", Kind::Solution, fault_free, partitioned)?;
+    // `Windows` limits how long a node may delay values in order to batch them.
     let batching_presets = [
         ("frugal", Windows::frugal()),
         ("balanced", Windows::balanced()),
@@ -147,7 +148,10 @@ impl Metrics {
         self.median_ms = self.median_ms.max(latency_ms(0.5));
         self.max_ms = self.max_ms.max(latency_ms(1.0));
         let set_analysis = run.results().workload_as::<SetAnalysis>();
-        self.lost_count += set_analysis.expect("broadcast is a set").lost.len();
+        self.lost_count += set_analysis
+            .expect("broadcast uses the set checker")
+            .lost
+            .len();
     }
 
     fn describe_cost_or_loss(&self) -> String {

@@ -1,4 +1,4 @@
-//! Measures how broadcast scales with the cluster size. The load is that of Fly.io's challenge 3d.
+//! Measures how broadcast scales with the cluster size. The clients generate the same load as in Fly.io's challenge 3d.
 //!
 //! Usage: `cargo run --release -p broadcast --example scale -- [--plain] 25 100 400 1000 4000`
 //!
@@ -125,7 +125,8 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
                 FaultScenario::Partition => times.catch_up_time(HEAL_AT).as_millis().to_string(),
                 FaultScenario::None | FaultScenario::DeadHubs => "–".to_owned(),
             };
-            // The hubs need some time to synchronize their send schedules, both after startup and after a fault.
+            // After startup and after a fault, the hubs need some time to synchronize their send schedules. The table's
+            // "settled" column therefore counts only the values acknowledged from `steady_state_at` on.
             let steady_state_at = match faults {
                 FaultScenario::None => secs(5),
                 FaultScenario::Partition | FaultScenario::DeadHubs => HEAL_AT + secs(4),
@@ -157,7 +158,7 @@ fn first_two_hubs(node_count: usize) -> [usize; 2] {
         if node_count <= 64 {
             1
         } else {
-            // The second group starts after the first group's ⌈√N⌉ nodes.
+            // The first group has ⌈√N⌉ nodes, so the second group's hub has index ⌈√N⌉.
             node_count.isqrt() + usize::from(node_count.isqrt().pow(2) < node_count)
         },
     ]
@@ -166,6 +167,7 @@ fn first_two_hubs(node_count: usize) -> [usize; 2] {
 fn cluster(node_count: usize) -> Simulation {
     Simulation::new(Seed(0))
         .nodes(node_count, |cx: &Context| {
+            // The batching windows limit how long a node may delay a value.
             Broadcast::new(cx, Windows::balanced())
         })
         .latency(Latency::constant(ms(100)))

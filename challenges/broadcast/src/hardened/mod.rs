@@ -1,7 +1,7 @@
 //! The hardened solution to the broadcast challenge. Unlike the simple solution, it recovers from node failures.
 //!
-//! One node, the *hub*, relays the values to all other nodes in periodic batches. Acknowledgements are piggybacked on
-//! the batches, and another node takes over if the hub fails.
+//! One node, the *hub*, periodically relays batches of broadcast values to all other nodes. Acknowledgements are
+//! piggybacked on the batches, and another node takes over if the hub fails.
 //!
 //! This protocol lives in the [`dissemination`] crate, because other challenges need it too. This module stores the
 //! values and replies to clients.
@@ -47,7 +47,7 @@ pub struct Broadcast {
 }
 
 impl Broadcast {
-    /// Creates a node. `windows` holds the batching windows, which limit how long a value may wait for its batch.
+    /// Creates a node. `windows` limits how long the node may delay a value in order to batch it with other values.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         Self {
             values: RefCell::default(),
@@ -58,7 +58,7 @@ impl Broadcast {
 
 impl Node for Broadcast {
     type Request = Request;
-    /// The reply is `None` for gossip from another node, which needs no reply.
+    /// `None` means that no reply is sent. Gossip from other nodes needs no reply.
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {

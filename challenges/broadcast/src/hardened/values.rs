@@ -9,8 +9,8 @@ use serde_json::value::{RawValue, to_raw_value};
 
 /// A set of values that preserves arrival order.
 ///
-/// Every read returns all values. Because values arrive in batches, many reads see the same list. The list is therefore
-/// serialized at most once per change, and the replies share the cached JSON.
+/// The reply to a `read` request lists all values. New values arrive in batches, so the list often stays the same for
+/// many reads. It is serialized at most once per change, and the replies share the cached JSON.
 #[derive(Default)]
 pub(crate) struct Values {
     set: BTreeSet<i64>,

@@ -1,8 +1,8 @@
 //! Step 5: batching. Collect values, and send many in one message.
 //!
-//! The nodes form a star: one node, the *hub*, relays values between the other nodes, the *leaves*. A value waits for a
-//! batch twice: first at the leaf that received it from a client, and then at the hub. Every batch is acknowledged, so
-//! half of the messages are acknowledgements.
+//! The nodes form a star: one node, the *hub*, relays values between the other nodes, the *leaves*. A client's value
+//! waits twice, first for the leaf's next batch and then for the hub's next batch. Every batch is acknowledged, so half
+//! of the messages are acknowledgements.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ pub struct Batches {
 }
 
 impl Batches {
-    /// Creates a step that sends its batches once per `window`.
+    /// Creates a `Batches` that sends the collected values once per `window`.
     pub fn every(window: Duration) -> Self {
         Self {
             window,

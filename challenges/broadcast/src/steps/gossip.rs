@@ -11,8 +11,8 @@ use glomers::prelude::*;
 use crate::hardened::values::Values;
 use crate::steps::node::{Forward, Reply, Request};
 
-/// The time between two rounds of gossip. This interval and [`FANOUT`] were chosen to meet the latency and message
-/// limits of challenge 3e. A shorter interval or a larger fanout lowers latency but costs more messages.
+/// The time between two rounds of gossip. This interval and [`FANOUT`] were chosen to meet challenge 3e's limits on
+/// latency and message count. A shorter interval or a larger fanout lowers latency but costs more messages.
 const ROUND_INTERVAL: Duration = Duration::from_millis(150);
 
 /// The number of peers that a node sends to in each round.
@@ -39,7 +39,8 @@ impl Node for Gossip {
             Request::Read => Reply::ReadOk {
                 messages: known_values.as_json(),
             },
-            // Gossip messages have no `msg_id`, so the runtime discards the `ForwardOk` reply below.
+            // Peers send `Forward` without a `msg_id`, so they expect no reply. The runtime therefore discards the
+            // `ForwardOk` below.
             Request::Forward { values } => {
                 for value in values {
                     known_values.insert(value);
@@ -47,6 +48,7 @@ impl Node for Gossip {
                 Reply::ForwardOk
             }
         };
+        // Report the values to the test harness, which displays them.
         known_values.show(cx);
         Ok(reply)
     }

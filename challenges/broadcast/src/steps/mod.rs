@@ -1,4 +1,5 @@
-//! The steps of the lesson, one file each. Most implement [`Step`](node::Step).
+//! The intermediate solutions that the broadcast lesson (`README.md`) develops step by step. Each step has its own
+//! file, and most steps implement [`Step`](node::Step).
 
 pub mod batches;
 pub mod flood;

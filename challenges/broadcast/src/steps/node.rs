@@ -1,4 +1,5 @@
-//! The broadcast node that most steps of the lesson share. It stores values and replies to clients.
+//! A broadcast node that stores values and replies to clients. The lesson (`README.md`) builds up a solution in several
+//! *steps*, and most of the steps share this node.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -16,7 +17,7 @@ use crate::hardened::values::Values;
 )]
 pub trait Step: 'static {
     /// Returns the nodes to which this node forwards values. `suggested_neighbors` comes from Maelstrom's `topology`
-    /// message. By default, that topology is a grid.
+    /// message. Maelstrom's default topology is a grid.
     fn neighbours(&self, suggested_neighbors: &[NodeId], _cx: &Context) -> Vec<NodeId> {
         suggested_neighbors.to_vec()
     }
@@ -123,6 +124,7 @@ impl<S: Step> Node for StepNode<S> {
                 Reply::ForwardOk
             }
         };
+        // Report the values to the test harness, which displays them.
         self.values.borrow_mut().show(cx);
         Ok(reply)
     }

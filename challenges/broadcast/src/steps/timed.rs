@@ -1,9 +1,11 @@
-//! An optional step beyond the challenge. The nodes form a star: one node, the *hub*, relays values between the other
-//! nodes, the *leaves*. At regular intervals, the hub sends a *round* of batches, one to each leaf. A leaf times its
-//! own batch to reach the hub just before the next round.
+//! An optional step of the lesson, which goes beyond what the challenge requires.
 //!
-//! Messages in both directions are then batched, but a value waits only once, at its leaf. Every batch is still
-//! acknowledged, which doubles the number of messages. The hub is a single point of failure.
+//! The nodes form a star: one node, the *hub*, relays values between the other nodes, the *leaves*. At regular
+//! intervals, the hub sends a *round* of batches, one to each leaf. Each leaf schedules its own batch so that the batch
+//! reaches the hub just before the next round.
+//!
+//! Both directions thus use batches, yet a value waits only once, at its leaf. Every batch is still acknowledged, which
+//! doubles the number of messages. The hub is a single point of failure.
 
 use std::cell::Cell;
 
@@ -18,14 +20,14 @@ use crate::steps::star::{is_hub, star};
 /// reaches all nodes within the 600 ms limit of challenge 3d.
 const ROUND_INTERVAL: Duration = Duration::from_millis(385);
 
-/// A leaf times its batch to reach the hub this long before the next round.
+/// A leaf's batch should reach the hub this long before the next round.
 const MARGIN: Duration = Duration::from_millis(8);
 
 /// Sends one batch per round to each neighbor in the star.
 pub struct Timed {
     pending: PendingBatches,
-    /// The estimated time at which the hub sent its latest round. Initially, this is the node's own start time, because
-    /// all nodes start together.
+    /// The estimated time at which the hub sent its latest round. The first estimate is this node's own start time,
+    /// because the hub started at about the same time.
     last_round_sent_at: Cell<Instant>,
     /// The one-way latency to the hub, which is zero on the hub itself.
     hub_latency: Cell<Duration>,

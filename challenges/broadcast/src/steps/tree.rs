@@ -1,7 +1,7 @@
 //! A variant of step 4 that replaces the star topology with a tree. Each node has up to four children.
 //!
-//! A tree needs the same number of messages as a star. Its advantage is that no node has more than five neighbors. In
-//! exchange, a value takes more hops.
+//! A tree needs the same number of messages as a star. The tree's advantage is that no node has more than five
+//! neighbors: a parent and four children. In exchange, a value takes more hops.
 
 use glomers::prelude::*;
 

@@ -51,8 +51,8 @@ fn messages_per_operation_stay_below_two_with_one_second_latency() {
     });
 }
 
-/// A leaf normally schedules its batch so that it reaches the hub just before the next round. Random latency makes that
-/// impossible, so the leaf sends each value immediately.
+/// A leaf normally holds new values back, and sends them together so that they reach the hub just before the next
+/// round. With random latency, the leaf cannot predict the arrival time, so it sends each value immediately.
 #[test]
 fn random_latency_adds_few_messages() {
     for_seeds(3, |seed| {
@@ -75,9 +75,9 @@ fn each_link_carries_two_messages_per_round_at_any_cluster_size() {
             // In each round, the hub sends one message to each leaf, and each leaf sends at most one message to the
             // hub. Clients perform 100 operations per second. The limit below includes a margin of 15%.
             //
-            // The first second costs more. The hub has not yet announced when its rounds start, so the leaves send one
-            // message per value. That adds at most 50 messages to a run of 2,000 operations, or 0.025 messages per
-            // operation.
+            // For about a second at the start of the run, the leaves do not yet know when the hub's rounds begin, so
+            // they send one message per value. That adds at most 50 messages to a run of 2,000 operations, or 0.025
+            // messages per operation.
             let link_count = (node_count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
             let messages_per_op = run.messages_per_op();
@@ -138,7 +138,8 @@ fn reliability_overhead_is_below_five_percent() {
             let run = cluster(seed, 25, windows).record_all_messages().run(load());
             run.assert_valid();
             let messages = gossip_messages(&run);
-            // The field `news` holds a message's values. A repair request has `"wants": "answer"` in its header.
+            // The field `news` holds a message's values, so a standalone acknowledgement has no `news`. A repair
+            // request has `"wants": "answer"` in its header.
             let overhead_messages = messages
                 .iter()
                 .filter(|(_, body)| body["news"].is_null() || body["head"]["wants"] == "answer");

@@ -1,6 +1,5 @@
-//! Runs the broadcast strategies against the *adversary*, a nemesis that watches the run and attacks the node that
-//! coordinates the others. A strategy (a `Variant`) is either a complete solution or an intermediate step of the
-//! lesson.
+//! Tests each broadcast strategy (`Variant`) against the *adversary*. The adversary is a nemesis that watches the run
+//! to find the coordinating node, and then attacks that node.
 
 use broadcast::Variant;
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
@@ -8,8 +7,8 @@ use glomers::Context;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
-/// protocol has no elections to wait for.
+/// Returns a *swarm*, which generates random test configurations. This swarm's runs are short, because broadcast has no
+/// leader elections to wait for.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }

@@ -1,8 +1,8 @@
 //! Tests Fly.io's challenges 3a to 3e, and the performance targets of the `frugal`, `balanced` and `swift` profiles. A
 //! *profile* is a preset of batching delays (`Windows`). Longer delays save messages but increase latency.
 //!
-//! The latency of a value is the time from its acknowledgement until it reaches the last node. These tests compute it
-//! from the recorded messages.
+//! The latency of a value is the time from the `broadcast_ok` reply until every node has the value. These tests compute
+//! the latency from the recorded messages.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::common::{cluster, load};
 use crate::delivery::DeliveryTimes;
 
 /// The performance targets of a profile. They assume the setup of challenge 3d: 25 nodes, 100 ms per hop, and 100
-/// ops/s. `load()` returns that challenge's client workload.
+/// ops/s. `load()` returns the client workload of challenge 3d.
 struct Targets {
     profile: &'static str,
     windows: Windows,
@@ -182,7 +182,7 @@ fn swift_profile_delivers_in_one_hop_after_a_slow_start() {
     });
 }
 
-/// Under every kind of partition, all values are delivered and the message count stays low.
+/// The run has partitions of random kinds. All values must still be delivered, and the message count must stay low.
 #[test]
 fn cost_stays_within_two_messages_per_operation_during_partitions() {
     for windows in [Windows::frugal(), Windows::balanced()] {

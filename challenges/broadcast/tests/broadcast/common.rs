@@ -92,8 +92,8 @@ pub fn reads(run: &Run, node_count: usize) -> Vec<Read> {
         .collect()
 }
 
-/// Asserts that the nodes converge within `max_delay` after the network heals at `healed_at`. Every read that starts
-/// after this delay must include every value that was acknowledged before the network healed.
+/// Asserts that the nodes converge within `max_delay` after the network heals at `healed_at`. Every read that starts at
+/// `healed_at + max_delay` or later must include every value that was acknowledged before the network healed.
 pub fn assert_converged_after(
     run: &Run,
     node_count: usize,

@@ -33,7 +33,7 @@ fn flood_constructor_selects_the_matching_strategy() {
 
 #[test]
 fn batches_constructor_uses_the_given_window() {
-    // `Strategy::Batches` uses a window of 200 ms.
+    // `Strategy::Batches` uses a batching window of 200 ms.
     let default_window_run = run(|_| Batches::new(ms(200)));
     default_window_run.assert_same(&run(|cx| Strategy::Batches.node(cx)));
     let long_window_run = run(|_| Batches::new(secs(2)));

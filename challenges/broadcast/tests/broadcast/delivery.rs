@@ -4,8 +4,8 @@
 //! The checker's stable latency (the time until a value appears in every read) is less precise, because the checker
 //! observes a value only when a read happens to return it. This module replays the recorded messages instead.
 //!
-//! A value's *origin* is the node that first published it. Each origin numbers its values in a log. Another node has a
-//! value once it has received that value and all earlier values of the same log.
+//! A value's *origin* is the node that first published it. Each origin appends its values to a log. A value counts as
+//! delivered to a node once the node has received that value and all earlier values of the same log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -47,7 +47,7 @@ impl DeliveryTimes {
             !replay.acknowledgements.is_empty(),
             "the run recorded no value"
         );
-        // The journal's `origin` is the time at which the history began.
+        // `Journal::origin` is the time at which the history began. It is unrelated to the origin of a value.
         let start_time = run.journal().origin();
         let delivery_time = |(value, &(node, acked_at)): (&i64, &(EndpointId, Duration))| {
             let arrivals = replay.arrivals.get(value).into_iter().flatten();
@@ -117,12 +117,13 @@ struct Replay {
     requests: BTreeMap<(EndpointId, u64), i64>,
     /// For each value, the first node to acknowledge it, and the time of that acknowledgement.
     acknowledgements: BTreeMap<i64, (EndpointId, Duration)>,
-    /// For each value, the time at which each node received it from another node.
+    /// For each value, the time at which gossip delivered the value to each node.
     arrivals: BTreeMap<i64, BTreeMap<EndpointId, Duration>>,
-    /// For each pair of a node and an origin, the number of values that the node has received from the start of the
-    /// origin's log, without gaps. An origin is written as its node index and a number that changes on every restart.
+    /// The length of the gap-free prefix that each node has received of each origin's log. The key is `(node, origin)`.
+    /// An origin is identified by its node index and an incarnation number, which changes on every restart.
     prefix_len: BTreeMap<(EndpointId, (usize, u32)), u64>,
-    /// The segments that arrived before an earlier part of their log. The keys are the same as in `prefix_len`.
+    /// The segments that arrived out of order, and are waiting for a gap to be filled. The keys are the same as in
+    /// `prefix_len`.
     out_of_order: BTreeMap<(EndpointId, (usize, u32)), Segments>,
 }
 

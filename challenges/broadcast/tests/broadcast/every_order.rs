@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every schedule (possible order) of a few events in a small cluster.
+//! Exhaustive search: explores every possible order of a few events in a small cluster. Each order is a *schedule*.
 
 use broadcast::{Broadcast, Windows};
 use eddy_bench::edn::Value;
@@ -12,7 +12,7 @@ use glomers::Context;
 /// node must then return both values.
 #[test]
 fn values_reach_every_node_in_every_schedule() {
-    // Each schedule may contain up to one timeout.
+    // Each schedule contains at most one timeout.
     let scope = Scope::new().timeouts(1);
     // Long test runs, such as `make sim`, explore a larger scope.
     let scope = scope.in_long_runs(|scope| scope.timeouts(2));

@@ -2,7 +2,8 @@
 //! the test that kills a node.
 //!
 //! The nodes form a star: one node (the *hub*, initially `n0`) relays the values of the other nodes (the *leaves*). The
-//! hub sends these values in batches, once per *round*. The `Windows` settings determine the length of a round.
+//! hub sends these values in batches, once per *round*. The length of a round depends on the batching windows
+//! (`Windows`).
 
 use broadcast::Windows;
 use eddy_bench::nemesis::{
@@ -42,8 +43,8 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
                     max_latency < windows.round + ms(215),
                     "{kind:?}: {max_latency:?}"
                 );
-                // A one-way partition sometimes cuts nothing but a link between two leaves. If that link is unused, the
-                // partition drops no messages.
+                // One-way partitions are exempt from this check. Such a partition may cut only an unused link between
+                // two leaves, and then it drops no messages.
                 let partition_took_effect = run.net().dropped > 0 || kind == PartitionKind::OneWay;
                 assert!(partition_took_effect, "the partition never cut anything");
             });
@@ -51,8 +52,8 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
     }
 }
 
-/// Tests a three-node cluster and a five-node cluster. With five nodes, each node receives messages only from its
-/// neighbors in the ring, and some links work in only one direction.
+/// A ring partition arranges the nodes in a ring. In the five-node cluster, each node then receives messages only from
+/// its neighbors, and some links work in only one direction.
 #[test]
 fn small_cluster_converges_after_a_ring_partition_heals() {
     for node_count in [3, 5] {
@@ -85,8 +86,8 @@ fn each_side_of_a_partition_delivers_its_own_values() {
             .run(load());
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        // The partition lasts from 4 s to 16 s. Allow each side five seconds to detect the partition, and two seconds
-        // to deliver a value.
+        // The partition lasts from 4 s to 16 s. Each side gets 5 s to detect the partition, and each value gets 2 s to
+        // spread.
         let values = acknowledged_values(&run, 25);
         let values_during_fault = values
             .iter()
@@ -163,7 +164,8 @@ fn restarted_node_receives_the_full_state() {
                 unreachable!("the targets are nodes")
             };
             let values = acknowledged_values(&run, 25);
-            // A value must survive if another node accepted it, or if the killed node had two seconds to replicate it.
+            // A value must survive if a client sent it to a node that stayed up, or if the killed node had two seconds
+            // to replicate it.
             let surviving_values = values.iter().filter(|value| {
                 value.acked_at < restarted_at
                     && (value.node != killed_node || value.acked_at + secs(2) < killed_at)

@@ -9,11 +9,10 @@ use crate::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
-    // `recovery` is the longest allowed time from the end of a fault until every node serves requests and has every
-    // value. `failover` applies while a minority of the nodes is down or cut off. It is the longest allowed time until
-    // the majority serves requests.
     let bounds = Bounds {
+        // After an outage ends, every node must serve requests and have every value within this time.
         recovery: secs(4),
+        // If a minority of the nodes is down or cut off, the majority must serve requests within this time.
         failover: ms(100),
     };
     let cluster = |seed| {

@@ -33,9 +33,9 @@ fn challenge_3d_meets_message_and_latency_targets() {
     });
 }
 
-/// All values travel through one node, the hub. In the worst case, a value needs two retry intervals (1 s each) to
-/// reach the hub, and waits there for one batching interval (350 ms). With two network hops (100 ms each), that is less
-/// than three seconds.
+/// All values travel through one node, the hub. After the partition heals, a value reaches the hub within two retry
+/// intervals (1 s each). The value then waits there for at most one batching interval (350 ms). Two network hops add
+/// 100 ms each, so the total is less than three seconds.
 #[test]
 fn cluster_converges_within_three_seconds_after_a_partition() {
     for_seeds(3, |seed| {
@@ -57,8 +57,8 @@ fn idle_cluster_stops_sending_messages() {
     run.assert_valid();
     let mut events = run.journal().events().iter();
     let last_batch = events.rfind(|event| event.message.body.contains("batch"));
-    // The clients stop broadcasting after 2 s, and the final reads follow 10 s later. The last batch must be sent
-    // within the first 4 s of that idle period.
+    // The clients stop broadcasting after 2 s, and the final reads follow 10 s later. The nodes must send their last
+    // batch of values within the first 4 s of that idle period.
     assert!(last_batch.expect("nodes send batches").time < secs(6));
     assert!(run.virtual_time() > secs(12));
 }

@@ -1,5 +1,6 @@
-//! Tests what each step of the lesson achieves, and how it fails. A *step* is one broadcast strategy (a `Variant`). The
-//! names 3c, 3d and 3e refer to parts of Fly.io's broadcast challenge.
+//! Tests the strengths and weaknesses of each broadcast strategy (`Variant`). The broadcast lesson (this crate's
+//! README) introduces the strategies one at a time, so they are also called *steps*. The names 3c, 3d and 3e refer to
+//! parts of Fly.io's broadcast challenge.
 
 use std::time::Duration;
 
@@ -77,7 +78,7 @@ fn retry_sends_twice_as_many_messages_as_flood() {
 }
 
 /// Challenge 3e requires a median latency below 1 s and a maximum below 2 s. Challenge 3d requires a maximum below
-/// 600 ms.
+/// 600 ms. `stable_latency` takes a quantile: 0.5 is the median, and 1.0 is the maximum.
 #[test]
 fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
     let run = run_without_faults(Variant::Gossip);
@@ -100,8 +101,8 @@ fn optimized_steps_use_few_messages_and_deliver_within_600_ms() {
     }
 }
 
-/// Pauses `n0` for 8 s, and returns the longest staleness on the other nodes. `n0` is the hub, which relays all values.
-/// If a read omits an acknowledged value, its *staleness* is the time from the acknowledgement to the read.
+/// Pauses `n0` for 8 s. That node is the *hub*, which relays all values. Returns the longest time for which an
+/// acknowledged value was missing from reads on the other nodes.
 fn longest_staleness(strategy: Variant) -> Duration {
     let run = cluster(Seed(1), 25, strategy)
         .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))

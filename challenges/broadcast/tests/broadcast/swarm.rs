@@ -1,4 +1,5 @@
-//! Swarm tests, which run many random configurations. Each run's seed determines its cluster, network and faults.
+//! Tests the broadcast solution in many random configurations (swarm testing). Each run's seed determines its cluster,
+//! network and faults.
 
 use broadcast::{Broadcast, Windows};
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
@@ -11,7 +12,7 @@ pub fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)
         .latency_up_to(ms(200))
-        // Clients send requests for 15 s, and faults can occur until the end of that time.
+        // Clients send requests for 15 s. The second argument is the length of the fault-free period at the end.
         .time_limit(secs(15), secs(0))
         .without(&[FaultKind::Kill])
 }

@@ -16,8 +16,8 @@ pub(super) struct Log<T: Item> {
     /// The version at which this log last changed. The version is a counter that all logs share, and it increases
     /// whenever any log changes.
     pub(super) changed_version: u64,
-    /// The items up to this number have been sent directly to other nodes. Other items travel through the hub, a
-    /// central node that relays them.
+    /// The origin sent the items up to this number directly to the other nodes. Normally, items are instead relayed by
+    /// a central node.
     pub(super) direct_upto: u64,
     /// The items, sorted by number. An item is removed when a later item supersedes it. Most removals are near the
     /// front, where they are cheap in a deque.
@@ -25,11 +25,12 @@ pub(super) struct Log<T: Item> {
     /// `prev` and `next` link all logs into a list that is sorted by `changed_version`.
     pub(super) prev: Option<Position>,
     pub(super) next: Option<Position>,
-    /// Links the logs of one node's incarnations into a chain. It is `None` at the end of the chain.
+    /// A node has one log per incarnation. This field points to the same node's previous log, in the order in which the
+    /// logs were added to the table.
     pub(super) other_incarnation: Option<Position>,
 }
 
-/// A log's permanent position in the table. The field holds the index plus one, so that `Option<Position>` is no larger
+/// A log's permanent position in the table. It is stored as the index plus one, so that `Option<Position>` is no larger
 /// than `Position`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Position(NonZeroU32);

@@ -1,7 +1,8 @@
 //! Tests how logs are stored and serialized.
 //!
 //! Each *origin* (a node that publishes items) has one log, whose items are numbered from 1. A *run* is a segment of a
-//! log. It covers the item numbers from `after` (exclusive) to `upto` (inclusive).
+//! log. It covers the item numbers from `after` (exclusive) to `upto` (inclusive). The call
+//! `read_run(origin, after, limit)` returns a run of at most `limit` items.
 
 use std::cell::Cell;
 
@@ -16,8 +17,8 @@ const ORIGIN: Origin = Origin {
     incarnation: 9,
 };
 
-/// An item that consists only of its keys. A key is *superseded* when a later item has the same key. A log drops an
-/// item once all of the item's keys are superseded.
+/// A test item that is just a list of keys. An item's key is *superseded* when a later item has the same key. A log
+/// drops an item once all of the item's keys are superseded.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct KeyedItem(Vec<u8>);
 
@@ -81,7 +82,7 @@ fn item_keys_are_computed_once() {
     assert_eq!(CALL_COUNT.get(), 2);
 }
 
-/// The version of the logs is the number of pushes so far.
+/// `Logs` has a single version number, which counts the pushes to all of its logs.
 #[test]
 fn version_identifies_an_earlier_state() {
     const OTHER_ORIGIN: Origin = Origin { node: 2, ..ORIGIN };
@@ -102,8 +103,8 @@ fn version_identifies_an_earlier_state() {
     assert_eq!(logs.changed_since(4).count(), 0);
 }
 
-/// The JSON form of a run has a `numbers` field only if the run skips an item number. The field has the form
-/// `[[item numbers], upto]`.
+/// A run's JSON has a `numbers` field only if the run skips an item number. That field is a pair: the list of item
+/// numbers, followed by `upto`.
 #[test]
 fn json_of_a_run_lists_item_numbers_only_if_there_are_gaps() {
     let contiguous = logs_with([5_i64, 6, 7]).read_run(ORIGIN, 0, 2).unwrap();
@@ -137,7 +138,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(7319), failure_persistence: None, ..ProptestConfig::with_cases(128) })]
 
     /// Even if runs are lost, duplicated or reordered, the receiver gets a prefix of the log, and gets each item only
-    /// once. Each element of `deliveries` describes one delivered run as (`after`, maximum number of items).
+    /// once. Each element of `deliveries` holds the `after` and `limit` arguments for one delivered run.
     #[test]
     fn reordered_runs_yield_a_log_prefix(deliveries in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
         let sender_logs = logs_with(0..30_i64);

@@ -42,6 +42,7 @@ struct Cluster<T: Item> {
     published_at: Vec<Instant>,
     /// The messages in flight, as a map from (arrival time, sequence number) to (sender, receiver, message).
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
+    /// The total number of messages that all nodes have sent.
     sent_count: u64,
     /// The number of messages that each node has sent or received.
     message_counts: Vec<u64>,
@@ -322,7 +323,8 @@ fn restarted_node_receives_the_full_state() {
 }
 
 /// When the hub sends to node 2, it omits the items that node 2 published. But node 2 loses those items when it
-/// restarts. If node 2 then acknowledged one of these incomplete messages, the hub would never send the missing items.
+/// restarts. After the restart, node 2 must not acknowledge a message that omits those items, or the hub would never
+/// send them.
 #[test]
 fn restarted_node_recovers_items_omitted_from_hub_messages() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -342,8 +344,8 @@ fn restarted_node_recovers_items_omitted_from_hub_messages() {
     assert_eq!(cluster.received[2].len(), 5);
 }
 
-/// A node sends a message and then restarts. When the message arrives late, the hub discards its state for that node.
-/// The cluster must still converge.
+/// Node 1 sends a message and then restarts. The message reaches the hub late, and carries the old incarnation number.
+/// The hub mistakes this for another restart, and resets its link to node 1. The cluster must still converge.
 #[test]
 fn delayed_pre_restart_message_does_not_block_delivery() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -401,7 +403,7 @@ fn message_lists_only_changed_logs() {
 }
 
 /// With `Windows::swift`, a node collects its items for 8 ms and then sends them directly to all other nodes. A burst
-/// of 5,000 items needs several messages, which must all arrive after one hop.
+/// of 5,000 items needs several messages, which must all arrive in a single hop.
 #[test]
 fn large_burst_is_delivered_directly_in_one_hop() {
     let mut cluster = Cluster::new(4, Windows::swift(), 0);
@@ -415,9 +417,9 @@ fn large_burst_is_delivered_directly_in_one_hop() {
     }
 }
 
-/// Nodes time their messages to reach the hub just before a round, so a delayed message misses its round. The hub must
-/// not hold the late items until the next regular round. It must send them as soon as their total wait, at the sender
-/// and at the hub, reaches one round interval.
+/// A node sends each message so that it reaches the hub just before a round. A delayed message therefore misses its
+/// round. The hub must not hold the late items until the next scheduled round. An item may wait for at most one round
+/// interval in total, counting both its wait at the sender and its wait at the hub.
 #[test]
 fn late_items_wait_at_most_one_round_interval() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -439,8 +441,8 @@ fn late_items_wait_at_most_one_round_interval() {
     assert!(max_latency < bound, "{max_latency:?}");
 }
 
-/// A node confirms a message by echoing the message's timestamp. Node 1 has incarnation number 7, so an echo that is
-/// addressed to incarnation 6 confirms nothing.
+/// A node confirms a message by echoing the message's timestamp. The echo also names the incarnation of the original
+/// sender. Node 1 is in incarnation 7, so it must ignore an echo that names incarnation 6.
 #[test]
 fn echo_for_an_earlier_incarnation_is_ignored() {
     let mut cluster = Cluster::<i64>::new(2, WINDOWS, 0);

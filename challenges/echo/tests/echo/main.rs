@@ -107,8 +107,8 @@ fn paused_node_answers_after_resuming() {
     });
 }
 
-/// Returns a *swarm*, which generates random test configurations. The swarm injects no faults on the links between
-/// nodes, because the nodes do not use those links.
+/// Returns a *swarm*, which generates random test configurations. Echo nodes never send messages to each other, so the
+/// swarm omits the faults that affect the links between nodes.
 fn swarm() -> Swarm {
     Swarm::of(workload::Echo).without(&FaultKind::OF_LINKS)
 }

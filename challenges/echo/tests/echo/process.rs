@@ -1,4 +1,4 @@
-//! Runs the `echo` binary as a child process, and tests it through its stdin and stdout.
+//! Runs the `echo` binary (a Maelstrom node) as a child process, and tests it through its stdin and stdout.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -157,7 +157,7 @@ fn seed_is_logged_and_differs_between_processes() {
     assert_ne!(logged_seed(), logged_seed());
 }
 
-/// `by-hand` is the lesson's first implementation of the echo node.
+/// `--strategy by-hand` selects the first implementation in the lesson (`README.md`).
 #[test]
 fn by_hand_strategy_answers_only_init_and_echo() {
     let lines = [

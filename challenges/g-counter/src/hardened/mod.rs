@@ -1,17 +1,17 @@
-//! The hardened (fault-tolerant) g-counter. It uses one versioned key per node in seq-kv, Maelstrom's sequentially
-//! consistent key-value store.
+//! The hardened (fault-tolerant) g-counter. It keeps its state in seq-kv, Maelstrom's sequentially consistent key-value
+//! store.
 //!
-//! Each node sums the `add` requests that it receives, and stores the total under its own key. That total is the node's
-//! *share* (module [`share`]), and the counter is the sum of all shares. Three techniques keep the message count low
-//! and the reads fresh:
+//! Each node sums the deltas of the `add` requests that it receives, and stores the total under its own key. That total
+//! is the node's *share* (module [`share`]), and the counter is the sum of all shares. Three techniques keep the
+//! message count low and the reads fresh:
 //!
 //! - **Group commit.** A node has at most one write to seq-kv in flight. Each write stores all the adds that are
 //!   waiting.
-//! - **Cached reads.** A node caches the other nodes' shares. While clients are reading, it *refreshes* the cache about
-//!   once per *period*, a configurable interval.
+//! - **Cached reads.** A node caches the other nodes' shares. While clients are reading, the node *refreshes* the cache
+//!   about once per *period*. The period is configurable.
 //! - **A write before each refresh.** A read from seq-kv may be stale, but it reflects everything that happened before
-//!   the reader's own last write. A node therefore writes its own key first, and then reads the other nodes' keys. When
-//!   there are adds to store, the same write serves both purposes.
+//!   the reader's own last write. A node therefore writes its own key first, and then reads the other nodes' keys. That
+//!   write also stores any waiting adds.
 //!
 //! Start with module `share`. In this file, `add` and `read` serve clients, and `sync_with_store` talks to seq-kv.
 
@@ -32,14 +32,13 @@ use crate::steps::node::{Reply, Request};
 pub enum Ack {
     /// After seq-kv has stored the add. The write starts immediately, and an acknowledged add survives a crash.
     SeqKv,
-    /// Immediately. The add is stored within one period, so a crash loses the adds that are not stored yet.
+    /// Immediately. The node stores the add up to one period later, so a crash can lose acknowledged adds.
     Local,
 }
 
 impl Ack {
-    /// Returns the refresh period for this mode. It is chosen to meet the target for messages per operation in Fly.io's
-    /// challenge 4. A shorter period would miss the target, and a longer period would make reads staler. DESIGN.md
-    /// derives the values.
+    /// Returns the refresh period for this mode. A shorter period would exceed the target number of messages per
+    /// operation for Fly.io's challenge 4. A longer period would make reads staler. DESIGN.md derives the values.
     pub fn period(self) -> Duration {
         match self {
             Ack::SeqKv => Duration::from_millis(1500),
@@ -55,10 +54,10 @@ impl Ack {
 /// arrived.
 pub struct GCounter {
     ack: Ack,
-    /// Once the cached shares are one period old, the node refreshes them after its next write. Once they are two
-    /// periods old, reads wait for a refresh.
+    /// The refresh period. Cached shares that are one period old are due for a refresh, which follows the node's next
+    /// write. If the shares are two periods old, reads wait for a refresh.
     period: Duration,
-    /// The sum of the adds since this process started, whether or not they are stored yet.
+    /// The sum of all adds, stored or not, that this node has received since its process started.
     added_total: Cell<u128>,
     /// The total that this node had stored before this process started.
     recovered_total: Cell<u128>,
@@ -75,7 +74,7 @@ pub struct GCounter {
     progress_signal: Notify,
 }
 
-/// The state that a node reports for display in Eddy, the test harness.
+/// A summary of the node's state, which the test harness Eddy displays.
 #[derive(Serialize)]
 struct DisplayState {
     value: u128,
@@ -100,7 +99,7 @@ struct ReadState {
 struct Refresh {
     /// The sequence number. The first refresh has number 1.
     number: u64,
-    /// The start time, or `None` in the placeholder that is used before the first refresh.
+    /// The start time. `None` means that there has been no refresh yet.
     started_at: Option<Instant>,
 }
 
@@ -211,8 +210,8 @@ impl GCounter {
         self.progress_signal.notify_waiters();
     }
 
-    /// Waits until there is an add to store or a read that needs a refresh. With [`Ack::Local`], adds are not due to be
-    /// stored until `store_at`.
+    /// Waits until there is an add to store or a read that needs a refresh. With [`Ack::Local`], storing adds is
+    /// deferred until `store_at`.
     async fn wait_for_work(&self, store_at: Instant) {
         while !self.read_state.has_waiting_read.get() {
             let has_unstored_adds = self.added_total.get() > self.progress.get().stored_total;
@@ -291,7 +290,7 @@ impl Node for GCounter {
     }
 
     async fn background(&self, cx: &Context) {
-        // Load the share that this node stored before any restart, and fence off writes from the previous process.
+        // This node may have restarted. Load its stored share, and fence off any late writes from its previous process.
         let own_share = share::take_over(cx).await;
         self.recovered_total.set(own_share.total);
         self.own_share.set(own_share);

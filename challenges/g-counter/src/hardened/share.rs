@@ -1,5 +1,5 @@
 //! Stores each node's *share* of the counter: the sum of the `add` requests that the node has accepted. Each share has
-//! its own key in seq-kv, and only the share's owner writes that key.
+//! its own key in seq-kv, Maelstrom's sequentially consistent store. Only the share's owner writes that key.
 //!
 //! A plain write is not safe. A node may crash while a write is in flight, and restart before the write arrives. The
 //! late write would overwrite whatever the new process has stored. To prevent this, each share has a version number,
@@ -33,8 +33,8 @@ impl Share {
     }
 }
 
-/// Increments the version of this node's stored share, and returns the updated share. If the node has restarted, any
-/// writes that its previous process left in flight will then fail.
+/// Claims this node's share for the current process by incrementing the share's version. Returns the updated share. If
+/// an earlier process of this node still has writes in flight, the new version makes those writes fail.
 ///
 /// This function reads the share and then replaces it with compare-and-set. If the read was stale, the compare-and-set
 /// fails, and the function starts over. If the key holds something other than a share, the node [stops](Context::fail).
@@ -74,7 +74,7 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
 }
 
 /// Reads the share of `node`. Returns a share with version 0 and total 0 if `node` has stored nothing. The read may be
-/// stale, but it sees a state of seq-kv that includes the caller's last write.
+/// stale, but it is at least as recent as this node's last write.
 ///
 /// If the key holds something other than a share, this node [stops](Context::fail).
 ///
@@ -115,7 +115,8 @@ fn parse(node: &str, stored_json: Option<&RawValue>, cx: &Context) -> Share {
     })
 }
 
-/// Calls `attempt`, and retries it after transient errors. Every operation on a share is safe to retry.
+/// Calls `attempt`, and retries it after transient errors. `retry_patiently` doubles the timeout when an attempt times
+/// out. Every operation on a share is safe to retry.
 async fn with_retries<T>(
     cx: &Context,
     attempt: impl AsyncFnMut(&Context) -> Result<T>,

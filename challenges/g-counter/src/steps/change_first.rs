@@ -1,7 +1,7 @@
-//! Step 3: write before each read. This helps because seq-kv never shows a node a state from before that node's last
-//! write.
+//! Step 3: write before each read. This prevents stale reads, because seq-kv never shows a node a state from before
+//! that node's last write.
 //!
-//! No read is stale now, but every operation takes at least four messages, and all nodes contend for one key.
+//! However, every operation takes at least four messages, and all nodes contend for the key that holds the sum.
 
 use glomers::prelude::*;
 

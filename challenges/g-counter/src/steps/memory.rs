@@ -14,6 +14,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(1500);
 /// A counter that caches the sum of the other nodes' totals in memory.
 #[derive(Default)]
 pub struct Memory {
+    /// The counter from step 4, which tracks this node's total and writes it to seq-kv.
     own_key: OwnKey,
     cached_sum: Cell<u128>,
 }

@@ -1,6 +1,6 @@
 //! Step 4: give each node its own key, so that adds do not contend. The key holds the node's *total*, the sum of the
-//! adds that it has received. With three nodes, a client's read now takes six messages: one write and two reads in
-//! seq-kv, each with a reply.
+//! adds that the node has received. To serve a read, a node writes to a dummy key and then reads every other node's
+//! total. With three nodes, that takes three requests to seq-kv, or six messages.
 //!
 //! **Wrong** if a node restarts: its total starts again from zero, and its next add overwrites the total in seq-kv. If
 //! a node has several clients, a delayed write may also overwrite a newer total.

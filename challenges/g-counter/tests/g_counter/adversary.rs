@@ -1,5 +1,5 @@
 //! Tests the counter's strategies against the *adversary*, a nemesis that watches the traffic to choose its faults. A
-//! *strategy* (a `Variant`) is either a complete solution or an intermediate step of the lesson.
+//! *strategy* is one implementation of the counter, and the enum `Variant` lists the strategies.
 
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use g_counter::Variant;
@@ -28,7 +28,7 @@ fn assert_strategy_survives(strategy: Variant) {
     });
 }
 
-/// The function `crate::swarm::run` always uses the `versions` strategy.
+/// `versions` is the default strategy. The function `crate::swarm::run` always uses it.
 #[test]
 fn versions_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, crate::swarm::run);
@@ -39,14 +39,15 @@ fn simple_strategy_survives_adversary() {
     assert_strategy_survives(Variant::Simple);
 }
 
+/// The `change-first` strategy writes to the store before each read, so that the read is not stale.
 #[test]
 fn change_first_strategy_survives_adversary() {
     assert_strategy_survives(Variant::ChangeFirst);
 }
 
 /// In the `own-key` strategy, each node writes its total to its own key in the key-value store. Concurrent adds cause
-/// concurrent writes, so an older total can arrive last and overwrite a newer total. The `memory` strategy has the same
-/// bug.
+/// concurrent writes, so an older total can arrive last and overwrite a newer total. This happens even if no node is
+/// killed. The `memory` strategy has the same bug.
 #[test]
 fn adversary_finds_lost_update_in_own_key_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);

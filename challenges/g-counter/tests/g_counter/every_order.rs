@@ -7,8 +7,8 @@ use g_counter::Ack;
 
 use crate::counter;
 
-/// After each schedule, the cluster gets time to converge. A final read at every node must then return the sum of both
-/// adds.
+/// Two clients each add a number to the counter. At the end of each schedule, the cluster gets time to converge. A
+/// final read at every node must then return the sum of the two numbers.
 #[test]
 fn sum_is_correct_under_every_schedule() {
     let exploration = explore(&Scope::new(), |schedule| {

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
-/// Runs node n0 against a fake seq-kv in which `key` holds the string `"foreign"`, and sends `request` to n0. Returns
-/// `Ok` with the node's reply, or `Err` with the error message if the node exits.
+/// Starts node n0 and sends it `request`. The node talks to a fake seq-kv in which `key` holds the string `"foreign"`.
+/// Returns `Ok` with the node's reply, or `Err` with the error message if the node exits.
 fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result<Value, String> {
     let (link, to_node, mut from_node) = Link::in_memory();
     let send = |src: &str, body: Value| {

@@ -1,8 +1,8 @@
 //! Tests the grow-only counter in simulation.
 //!
-//! Each node stores the total of its own clients' adds in Maelstrom's seq-kv service, and caches the other nodes'
-//! totals. The *period* is the time between two refreshes of that cache. With `Ack::SeqKv`, a node acknowledges an add
-//! after seq-kv has stored it. With `Ack::Local`, the node acknowledges the add immediately.
+//! Each node sums the `add` requests that it receives, and stores that total in Maelstrom's seq-kv service. It also
+//! caches the other nodes' totals. The *period* is the time between two refreshes of that cache. With `Ack::SeqKv`, a
+//! node acknowledges an add after seq-kv has stored it. With `Ack::Local`, the node acknowledges the add immediately.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -39,14 +39,14 @@ fn uncached_counter(_: &Context) -> GCounter {
     GCounter::new(Ack::SeqKv, Duration::ZERO)
 }
 
-/// Returns the load of challenge 4.
+/// Returns the client load that Fly.io's challenge 4 (the grow-only counter) specifies.
 fn load() -> Load {
     Load::of(workload::GCounter)
         .rate(100.0)
         .time_limit(secs(20))
 }
 
-/// Returns how long an add can take to become visible on all nodes after seq-kv has stored it.
+/// Returns the maximum staleness of a read. Once seq-kv has stored an add, all nodes see the add within this time.
 fn max_read_lag() -> Duration {
     2 * Ack::SeqKv.period()
 }
@@ -64,7 +64,8 @@ fn print_metrics(run: &Run) {
     );
 }
 
-/// This is the scenario of challenge 4. The nodes talk only to seq-kv, so a partition between them has no effect.
+/// This is the scenario of Fly.io's challenge 4. The nodes talk only to seq-kv, so partitioning them from each other
+/// has no effect.
 #[test]
 fn partition_does_not_affect_the_counter() {
     for_each_seed(|seed| {
@@ -83,8 +84,8 @@ fn partition_does_not_affect_the_counter() {
     });
 }
 
-/// This is the scenario of challenge 4 with `Ack::Local`. A node acknowledges an add before seq-kv has stored it, which
-/// saves messages.
+/// This is the scenario of Fly.io's challenge 4, but with `Ack::Local`. Nodes acknowledge adds without waiting for
+/// seq-kv, so they can write to seq-kv less often.
 #[test]
 fn local_ack_mode_needs_few_messages() {
     for_each_seed(|seed| {
@@ -96,7 +97,7 @@ fn local_ack_mode_needs_few_messages() {
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 0.10, "{}", run.messages_per_op());
-        // The lag is up to three periods: one until seq-kv stores the add, and two until all nodes see it.
+        // An add takes up to one period to reach seq-kv, and up to two more periods to reach all nodes.
         assert_reads_are_fresh(&run, 3 * Ack::Local.period());
     });
 }
@@ -118,9 +119,9 @@ fn acknowledged_adds_survive_kills() {
     });
 }
 
-/// In this test, nodes restart faster than the network delivers messages. A write from before a kill can therefore
-/// reach seq-kv after a write from the restarted node. If seq-kv accepted the late write, it would overwrite a newer
-/// total, and the checker would report lost adds.
+/// In this test, a killed node restarts while its earlier messages are still in flight. A write from before the kill
+/// can therefore reach seq-kv after a write from the restarted node. If seq-kv accepted the late write, that write
+/// would overwrite a newer total, and the checker would report lost adds.
 #[test]
 fn late_writes_from_a_killed_process_are_rejected() {
     for_seeds(100, |seed| {
@@ -129,8 +130,8 @@ fn late_writes_from_a_killed_process_are_rejected() {
             .latency(Latency::exponential(ms(300)))
             .nemesis(Kill::one().every(ms(150)))
             .run(load().rate(20.0).time_limit(secs(10)).concurrency(12));
-        // `assert_valid` rejects a run in which no add is acknowledged, and that can happen here. Check only the
-        // counter's values.
+        // With these faults, some runs acknowledge no adds at all, and `assert_valid` would reject those runs. Assert
+        // only that the counter's values are correct.
         let workload_result = run.results().workload();
         assert_eq!(
             workload_result.verdict(),
@@ -155,8 +156,8 @@ fn local_ack_mode_loses_unstored_adds_on_kill() {
     assert!((0..5).any(loses_adds));
 }
 
-/// With a period of zero, no read is served from the cache. A read on any node then includes all previously
-/// acknowledged adds, and never returns less than an earlier read.
+/// With a period of zero, reads bypass the cache. Every read then includes all previously acknowledged adds, and never
+/// returns less than an earlier read.
 #[test]
 fn reads_with_zero_period_are_up_to_date() {
     for_each_seed(|seed| {
@@ -226,9 +227,10 @@ fn idle_counter_sends_no_periodic_messages() {
             .nodes(3, counter(Ack::SeqKv))
             .run(Load::of(workload::GCounter).rate(0.0).time_limit(secs(20)));
         run.assert_valid();
-        // At startup, each of the three nodes makes two requests to seq-kv: it reads its own key and then updates it.
-        // For the final read, it makes three requests: it updates its key again, and reads the keys of the other two
-        // nodes. Each request costs two messages, including the reply.
+        // At startup, each node makes two requests to seq-kv: it reads its own key and then writes that key. For the
+        // final read, each node makes three requests. It first writes its own key again, which keeps seq-kv from
+        // returning stale values. It then reads the keys of the other two nodes. A request and its reply count as two
+        // messages.
         let (startup_messages, final_read_messages) = (4, 2 + 2 * 2);
         assert_eq!(
             run.journal().servers.sent,

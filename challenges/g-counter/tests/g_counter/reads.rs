@@ -1,11 +1,13 @@
-//! Assertions on all reads in a history. The workload's checker examines only the final reads.
+//! Assertions about every read in a history. They complement the workload's checker, which examines only the reads at
+//! the end of a run.
 
 use std::time::Duration;
 
 use eddy_bench::history::{Kind, Operation};
 use eddy_bench::simulation::Run;
 
-/// Returns the invocation and the completion of each completed operation whose name is `f`, such as `"add"`.
+/// Returns the completed operations as `(invocation, completion)` pairs. `f` selects the kind of operation, such as
+/// `"add"`.
 fn completed_ops<'a>(
     run: &'a Run,
     f: &'a str,

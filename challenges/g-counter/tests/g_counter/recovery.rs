@@ -8,15 +8,16 @@ use glomers::Context;
 
 use crate::outages::{Bounds, assert_recovers};
 
-/// Creates a node that acknowledges an add once seq-kv has stored it. The node uses the default refresh period.
+/// Creates a node that acknowledges an `add` once the seq-kv service has stored it. The node refreshes its cache of the
+/// other nodes' counts at the default interval.
 fn node(_: &Context) -> GCounter {
     GCounter::new(Ack::SeqKv, Ack::SeqKv.period())
 }
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    // After a fault ends, every node must serve requests and have every value within `recovery`. If a minority is down
-    // or cut off, the majority must serve requests within `failover`.
+    // After an outage ends, every node must catch up and serve requests within `recovery`. If a minority is down or cut
+    // off, the majority must serve requests within `failover`.
     let bounds = Bounds {
         recovery: secs(4),
         failover: ms(100),
@@ -25,8 +26,8 @@ fn cluster_recovers_from_outages_within_time_bounds() {
     assert_recovers(&bounds, cluster, || Load::of(workload::GCounter));
 }
 
-/// A round trip takes 1.2 s, which is longer than the default call timeout of 1 s. The test counts `cas_ok` replies,
-/// because each such reply shows that seq-kv has stored a write.
+/// A round trip takes 1.2 s, which is longer than the default timeout of 1 s for a call to seq-kv. The test counts
+/// `cas_ok` replies, because each such reply shows that seq-kv has stored a write.
 #[test]
 fn adds_are_stored_even_if_round_trips_exceed_the_call_timeout() {
     let run = Simulation::new(1)

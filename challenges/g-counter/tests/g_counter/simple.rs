@@ -42,8 +42,8 @@ fn sum_is_correct_despite_partitions_and_latency() {
     });
 }
 
-/// The nodes restart very quickly in this test. The key-value store can therefore receive a request from a node's old
-/// process after it has received a request from the new process.
+/// The nodes keep their counts in a key-value store. They restart so quickly in this test that a request from a node's
+/// old process can reach the store after a request from its new process.
 #[test]
 fn acknowledged_increments_survive_node_kills() {
     for_seeds(3, |seed| {

@@ -58,8 +58,8 @@ fn one_key_strategy_loses_a_concurrent_add() {
     });
 }
 
-/// The node that made the last update reads the correct total, so no add was lost. If the run is invalid anyway,
-/// another node must have returned a stale total.
+/// The node that made the last update reads the correct total, which shows that no add was lost. An invalid verdict
+/// therefore means that another node returned a stale total.
 #[test]
 fn compare_and_set_strategy_keeps_all_adds_but_has_stale_reads() {
     let has_stale_read = |seed| {
@@ -74,6 +74,8 @@ fn compare_and_set_strategy_keeps_all_adds_but_has_stale_reads() {
 
 #[test]
 fn steps_after_compare_and_set_are_valid_without_restarts() {
+    // `ChangeFirst` writes to the store before each read, and `OwnKey` gives each node a separate key. `Memory` serves
+    // reads from a cache, and `Versions` stores a version number with each node's count.
     let steps = [
         Variant::ChangeFirst,
         Variant::OwnKey,

@@ -12,13 +12,14 @@ pub fn swarm() -> Swarm {
 }
 
 pub fn run(config: &Configuration) -> Run {
-    // The nodes acknowledge an add only after seq-kv has stored it. They use the default refresh period for that mode.
+    // With `Ack::SeqKv`, a node acknowledges an add only after seq-kv has stored it. `period` returns the default
+    // interval at which a node rereads the other nodes' totals from seq-kv.
     let counter = |_: &Context| GCounter::new(Ack::SeqKv, Ack::SeqKv.period());
     let simulation = config.simulation().nodes(config.nodes, counter);
     simulation.run(config.load())
 }
 
-/// In some runs, the faults prevent every add from being acknowledged. `assert_valid` would reject such a run, so this
+/// In some runs, the faults are so severe that no add is acknowledged. `assert_valid` would reject such a run, so this
 /// test uses `assert_safe`, which does not require progress.
 #[test]
 fn sum_is_correct_under_random_faults() {

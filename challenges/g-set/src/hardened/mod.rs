@@ -1,24 +1,26 @@
-//! Step 4, the solution: a delta-state CRDT, which sends only the elements that the receiver lacks.
+//! Step 4 of the lesson, and the final solution: a delta-state CRDT, which sends only the elements that the receiver
+//! lacks.
 //!
 //! Set union is commutative, associative and idempotent. A node can therefore insert its clients' elements immediately
-//! and replicate them later, and all replicas converge. The [`dissemination`] crate batches the elements and relays
-//! them through a hub node in periodic gossip rounds.
+//! and replicate them later, and all replicas converge. The [`dissemination`] crate sends the elements in batches, once
+//! per gossip round. One node, the *hub*, relays the batches to all other nodes.
 
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
 
 use crate::steps::node::{Set, Step, StepNode};
 
-/// The interval between gossip rounds. It is short enough that an element reaches all nodes in a median time of under a
-/// second, at 100 ms per hop. This holds even if a partition forces the element to travel along a chain of nodes.
-/// DESIGN.md derives the value.
+/// The interval between gossip rounds. At a latency of 100 ms per hop, the median time for an element to reach all
+/// nodes is under a second. This holds even if a partition forces the element to take several hops. DESIGN.md derives
+/// the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
 /// A node that holds a replica of the set.
 pub type GSet = StepNode<Rounds>;
 
 impl GSet {
-    /// Creates a node with an empty set. `windows` sets the interval between gossip rounds.
+    /// Creates a node with an empty set. `windows` holds the batching delays, such as the interval between gossip
+    /// rounds.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         Self::from(Rounds(Dissemination::new(cx, windows)))
     }

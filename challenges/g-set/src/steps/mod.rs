@@ -1,5 +1,5 @@
-//! The steps of the lesson, one per file. A step is a strategy that a [`StepNode`](node::StepNode) uses to replicate
-//! the set's elements.
+//! The steps of the lesson in this crate's README, one per file. Each step is a strategy for replicating the set. A
+//! [`StepNode`](node::StepNode) can run any of these strategies.
 
 pub mod node;
 pub mod once;

@@ -7,8 +7,8 @@ use std::rc::Rc;
 use glomers::prelude::*;
 use serde::de::DeserializeOwned;
 
-/// The largest set whose elements are displayed in Eddy, the test harness. For a larger set, the node reports only the
-/// size.
+/// The maximum number of elements that the node reports for display in Eddy, the test harness. If the set is larger,
+/// the node reports only the set's size.
 const MAX_DISPLAYED_ELEMENTS: usize = 300;
 
 /// A replication strategy. Each step of the lesson implements this trait.
@@ -104,7 +104,8 @@ impl<S: Step> Node for StepNode<S> {
     async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Reply> {
         let reply = match request {
             Request::Add { element } => {
-                // Replicate only new elements. Replication of a known element has already been started.
+                // Replicate only new elements. For a known element, this node or a peer has already started
+                // replication.
                 if self.set.insert(element) {
                     self.step.tell(element, cx);
                 }

@@ -1,4 +1,4 @@
-//! Step 1 of the lesson: send each new element once to every other node.
+//! Step 1 of the lesson: send each new element to all other nodes, but only once.
 //!
 //! This step is deliberately **wrong**: if a message is lost, its receiver never gets the element.
 

@@ -1,5 +1,5 @@
-//! Tests the g-set strategies against the adversary. The adversary is a nemesis that watches the traffic, finds the
-//! node that acts as a leader, and attacks that node.
+//! Tests the g-set strategies against the adversary. The adversary is a nemesis that watches the traffic and attacks
+//! whichever node looks most like a leader.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use g_set::Strategy;
@@ -8,7 +8,7 @@ use glomers::Context;
 use crate::attack::{Traffic, assert_survives};
 
 /// Returns a swarm (a generator of random test configurations). Each run lasts 6 s, and the last second has no faults.
-/// Such short runs are enough, because the protocol has no elections to wait for.
+/// Such short runs are enough, because g-set nodes never have to wait for an election.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
@@ -21,12 +21,13 @@ fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
 }
 
 fn assert_strategy_survives(strategy: Strategy) {
+    // `BetweenNodes` declares that the nodes exchange messages, so the adversary is expected to drop some of them.
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
         run_strategy(config, strategy)
     });
 }
 
-/// `crate::swarm::run` runs the algorithm of `Strategy::Rounds`, with a random interval between gossip rounds.
+/// Tests `Strategy::Rounds`. The test uses `crate::swarm::run`, which picks a random interval between gossip rounds.
 #[test]
 fn rounds_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);

@@ -1,5 +1,5 @@
-//! Tests a small cluster by exhaustive search. The search tries every *schedule*, that is, every order in which the
-//! events can occur.
+//! Tests a small cluster by exhaustive search. The search tries every *schedule*. A schedule is one order in which
+//! events, such as message deliveries and timeouts, can occur.
 
 use dissemination::Windows;
 use eddy_bench::simulation::Load;

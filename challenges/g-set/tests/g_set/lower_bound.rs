@@ -90,8 +90,8 @@ fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
     misses
 }
 
-/// The phases of a run's network, in chronological order. Each phase has a start time and a set of blocked links, given
-/// as `(receiver, sender)` pairs. A phase ends when the next phase starts.
+/// The partitions of a run, as a chronological list of *phases*. Each phase has a start time and a set of blocked
+/// links, given as `(receiver, sender)` pairs. A phase ends when the next phase starts.
 struct Partitions(Vec<(Duration, BTreeSet<(usize, usize)>)>);
 
 impl Partitions {
@@ -109,7 +109,7 @@ impl Partitions {
         Self(partitions)
     }
 
-    /// Returns the first moment at which the link from `sender` to `receiver` is open, searching forward from `time`.
+    /// Returns the first moment, at or after `time`, when the link from `sender` to `receiver` is open.
     fn next_open_time(&self, sender: usize, receiver: usize, time: Duration) -> Duration {
         let ends = self.0.iter().skip(1).map(|(start, _)| *start);
         let phases = self.0.iter().zip(ends.chain([Duration::MAX]));

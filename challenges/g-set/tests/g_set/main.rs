@@ -64,7 +64,8 @@ fn fault_free_run_meets_latency_and_message_targets() {
 }
 
 /// No algorithm can deliver an element across a partition, so the partitions put a lower bound on each element's
-/// latency. The *added latency* is the actual latency minus that bound. Its median must be less than a second.
+/// latency. The *added latency* is the actual latency minus that bound. The median added latency must be less than a
+/// second.
 #[test]
 fn partitioned_run_meets_latency_and_message_targets() {
     for_each_seed(|seed| {
@@ -166,7 +167,7 @@ fn kills(run: &Run) -> Vec<(usize, Duration)> {
 }
 
 /// A killed node loses the elements that it has acknowledged but not yet sent to its peers. A node sends its new
-/// elements once per `ROUND`, so only the elements of the last round are at risk.
+/// elements once per `ROUND`, so only the elements that were added during the last `ROUND` before the kill are at risk.
 #[test]
 fn kill_loses_only_elements_from_the_last_round() {
     for_each_seed(|seed| {
@@ -178,7 +179,8 @@ fn kill_loses_only_elements_from_the_last_round() {
             panic!("exactly one node must be killed once");
         };
         let element = |op: &Operation| op.value.as_int().expect("elements are integers");
-        // An add is at risk if the killed node acknowledged it within one round (plus a 50 ms margin) before the kill.
+        // An `add` is at risk if the killed node acknowledged it shortly before the kill: at most one `ROUND` earlier,
+        // plus a margin of 50 ms.
         let is_at_risk = |op: &Operation| {
             node_of(op) == killed_node
                 && op.time <= kill_time

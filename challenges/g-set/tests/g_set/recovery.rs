@@ -10,13 +10,13 @@ use crate::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    // After a fault ends, every node must serve requests and have every value within 4 s. If a minority crashes or is
-    // cut off, the majority must serve requests within 100 ms.
     let bounds = Bounds {
+        // Within this time after a fault ends, every node must serve requests and have every element.
         recovery: secs(4),
+        // If a minority crashes or is cut off, the majority must serve requests within this time.
         failover: ms(100),
     };
-    // The nodes gossip once per `ROUND`.
+    // `Windows` holds the timing settings for gossip. `ROUND` is the interval between gossip rounds.
     let cluster =
         |seed| Simulation::new(seed).nodes(5, |cx: &Context| GSet::new(cx, Windows::every(ROUND)));
     assert_recovers(&bounds, cluster, || Load::of(workload::GSet));

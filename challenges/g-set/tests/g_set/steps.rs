@@ -1,4 +1,5 @@
-//! Tests that each *step* (one of the implementations that the lesson presents) behaves as the lesson describes.
+//! Tests that each step behaves as the lesson describes. A *step* is one of the lesson's implementations, and is
+//! selected by a `Strategy`. `Strategy::Once` sends each element only once, whereas the other strategies retransmit.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::{Fault, Partition};

@@ -2,7 +2,8 @@
 //!
 //! Every node is also a *worker*, with a fixed number of *slots*. Each slot runs one job at a time. A job from a client
 //! waits in the balancer until a *scheduling pass* assigns it to a worker. In each pass, the balancer asks its `Policy`
-//! (the load-balancing strategy) where to send each waiting job.
+//! (the load-balancing strategy) where to send each waiting job. The balancer sends a job to another node in a `run`
+//! request. Messages between nodes also carry a *load report*, which says how busy the sender is.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -39,8 +40,8 @@ pub struct Balancer {
     /// A random number that changes whenever this node restarts.
     incarnation: u64,
     pub(crate) worker: Worker,
-    /// What this node knows about each node, by node index. This node's own entry tracks only response times and the
-    /// number of unfinished jobs that it assigned to itself.
+    /// What this node knows about each node, by node index. This node's own entry covers only the jobs that the node
+    /// assigned to itself: their response times, and how many are unfinished.
     pub(crate) peers: RefCell<Vec<Peer>>,
     /// The jobs that this node has accepted and not completed yet.
     pub(crate) intake: RefCell<Intake>,
@@ -88,8 +89,8 @@ impl Balancer {
         self.request_scheduling_pass();
     }
 
-    /// Accepts a client's job, whose amount of work is `units`. When the job has run, the returned channel yields the
-    /// index of the worker that ran it.
+    /// Accepts a job from a client. `units` is the job's amount of work. When the job has run, the returned channel
+    /// yields the index of the worker that ran it.
     pub fn submit(self: &Rc<Self>, id: &JobId, units: u64) -> oneshot::Receiver<WorkerIndex> {
         self.arrivals.borrow_mut().add(Instant::now());
         let receiver = self.intake.borrow_mut().accept_job(id, units, None);
@@ -109,7 +110,8 @@ impl Balancer {
             if self.worker.is_canceled(&run.job, run.attempt) {
                 return withdrawn_outcome;
             }
-            // This node may try several workers. `turn` numbers those tries, starting at 1.
+            // This node may offer the job to several workers, one after another. `turn` counts these offers, starting
+            // at 1.
             let attempt = Attempt {
                 turn: 1,
                 ..run.attempt
@@ -177,8 +179,8 @@ impl Balancer {
             capacity: self.worker.capacity(),
             free_in_us: free_at.map(|at| (at - now).as_micros() as u64).collect(),
             jobs: self.worker.job_count(),
-            // The sequence number of the latest `run` request from `recipient`. It tells that node which of its jobs
-            // are already counted in this report.
+            // The sequence number of the latest `run` request from `recipient`. From this number, the recipient can
+            // tell which of its jobs this report already counts.
             seen: self
                 .last_received
                 .borrow()
@@ -234,13 +236,14 @@ impl Balancer {
                     let mode = policy.mode();
                     assignments.push(Assignment { job, node, mode });
                 }
-                // The job keeps waiting here, but no other job may take the worker's next free slot.
+                // Keep the job waiting on this node, but reserve the worker's next free slot for it.
                 Choice::Later(node) => {
                     update_worker(&mut workers, node, |worker| {
                         worker.reserve_slot(now, job.units)
                     });
                     still_waiting.push(job);
                 }
+                // Keep the job waiting without reserving a slot.
                 Choice::Wait => still_waiting.push(job),
                 // Forward the job to another node, which will choose the worker.
                 Choice::Pass(node) => {
@@ -268,8 +271,8 @@ impl Balancer {
     }
 
     /// Returns the time of the next scheduling pass, which is at most `MAX_PASS_INTERVAL` from now. A job should reach
-    /// a worker just before a slot becomes free. The job must therefore be sent one network delay, plus the margin
-    /// `ARRIVE_EARLY`, ahead of that time. The next pass is due at the earliest such send time.
+    /// a worker just before a slot becomes free. Each slot therefore has a *send time*: the time at which it becomes
+    /// free, minus one network delay and the margin `ARRIVE_EARLY`. The next pass is due at the earliest send time.
     fn next_pass_time(&self, now: Instant) -> Instant {
         let workers = self.candidates(now);
         let send_times = workers.iter().flat_map(|worker| {
@@ -314,8 +317,8 @@ impl Balancer {
 
     /// Returns the index of the *dispatcher*, the peer to which the policy may forward jobs.
     ///
-    /// The dispatcher is the usable peer that has recently sent this node the most jobs. That peer must also have sent
-    /// this node more jobs than the clients have. Returns `None` if no peer qualifies.
+    /// The dispatcher is the healthy peer that has recently sent this node the most jobs. This node must also have
+    /// received more jobs from that peer than from clients. Returns `None` if no peer qualifies.
     fn dispatcher(&self, now: Instant) -> Option<usize> {
         let peers = self.peers.borrow();
         let own_arrivals = self.arrivals.borrow().count(now);

@@ -1,10 +1,13 @@
 //! Sends jobs to workers.
 //!
 //! An *attempt* is one try at running a job on a particular node. The attempt ends when the job has run, when it is
-//! certain that the job will not run there, or when the node is unreachable.
+//! certain that the job will not run there, or when the node is unreachable. If a reply is overdue, the sender polls
+//! the node with *status queries*.
 //!
 //! Instead of choosing a worker itself, a node can *forward* a job to a *dispatcher*, another node that then chooses
 //! the worker. A forwarded job is sent with `Mode::Anywhere`.
+//!
+//! `balancer.intake` holds the jobs that this node has accepted and not yet completed.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -98,9 +101,11 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
 
 /// Returns the highest possible attempt with the same `round` as `attempt`.
 ///
-/// Attempts are ordered by `round` and then by `turn`. `round` counts the retries by the node that received the job
-/// from the client, and `turn` counts the dispatcher's tries. Canceling an attempt also cancels all earlier attempts,
-/// so canceling the returned attempt cancels all of the dispatcher's tries in this round.
+/// Attempts are ordered by `round` and then by `turn`. The node that received the job from the client increments
+/// `round` each time it retries. Within a round, the dispatcher increments `turn` for each of its own tries.
+///
+/// Canceling an attempt also cancels all earlier attempts. Canceling the returned attempt therefore cancels all of the
+/// dispatcher's tries in this round.
 fn last_attempt_in_round(attempt: Attempt) -> Attempt {
     Attempt {
         turn: u32::MAX,
@@ -173,16 +178,16 @@ impl Balancer {
         }
         if attempt_result == Some(AttemptResult::Busy) {
             // A busy worker refuses immediately, so the elapsed time is one round trip. Use it to correct the latency
-            // estimate. If the estimate is too high, this node sends jobs before their slots are free, and the worker
-            // refuses them. The refusals are then the only measurements that can correct the estimate.
+            // estimate. This node times each job to arrive just as the worker becomes free. If the estimate is too
+            // high, the jobs arrive too early and are refused, so refusals are the only measurements available.
             self.peers.borrow_mut()[from].record_round_trip(now - sent_at);
         }
         self.record_report(from, &report, None);
         attempt_result.unwrap_or(AttemptResult::Absent)
     }
 
-    /// Acts on the result of an attempt at node `target`. Completes the job if it has run, and drops the job if the
-    /// forwarding node has taken it back. Otherwise, puts the job back in the queue.
+    /// Handles the result of sending a job to node `target`. Completes the job if it has run. Drops the job if another
+    /// node forwarded it here and has since taken it back. Otherwise, puts the job back in the queue.
     async fn apply_attempt_result(
         self: &Rc<Self>,
         job: Job,
@@ -205,10 +210,9 @@ impl Balancer {
         }
     }
 
-    /// Finds out whether a forwarded job has run, after its dispatcher (`unreachable_node`) failed to report a result.
-    /// The dispatcher may have assigned the job to any node, so this function checks all the other nodes. It cancels
-    /// the attempt on each node that does not have the job. Returns the worker that ran the job, or `None` if the job
-    /// was not found.
+    /// Searches for a forwarded job whose dispatcher (`unreachable_node`) has not reported a result. The dispatcher may
+    /// have assigned the job to any node, so this function checks all the other nodes. If a node does not have the job,
+    /// the attempt is canceled there. Returns the worker that ran the job, or `None` if the job was not found.
     async fn locate_job(
         self: &Rc<Self>,
         job: &Job,

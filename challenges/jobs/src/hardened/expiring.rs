@@ -1,4 +1,5 @@
-//! A map whose entries expire. A node can forget a finished job once no more messages about the job can arrive.
+//! A map whose entries expire. A node uses the map to remember finished jobs for a while, in case late messages
+//! about those jobs arrive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,8 +8,8 @@ use tokio::time::Instant;
 
 use crate::hardened::message::JobId;
 
-/// How long a node remembers a finished job or a canceled attempt to run a job. If a request to run the job is delayed
-/// for longer than this, the job can run twice. A longer retention costs more memory.
+/// How long a node remembers that a job finished, or that an attempt to run it was canceled. If a request to run the
+/// job is delayed for longer than this, the job can run twice. A longer retention costs more memory.
 const RETENTION: Duration = Duration::from_secs(300);
 
 /// A map from jobs to values. Each value is kept for at least [`RETENTION`] after its insertion.

@@ -1,4 +1,7 @@
 //! The health of a worker, as seen by a node that sends it jobs.
+//!
+//! A job is *outstanding* if it was sent to the worker but has not been answered yet. A worker's *window* is the
+//! maximum number of outstanding jobs that it may have.
 
 use std::time::Duration;
 
@@ -12,8 +15,7 @@ pub const MAX_MISSED_REPLIES: u32 = 2;
 /// new job arrives, so the actual interval can be longer.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The window that a worker gets when it stops being suspected. A worker's *window* is the maximum number of jobs that
-/// may be outstanding (sent to the worker, but not yet answered). Each reply raises the window by one.
+/// The window that a worker gets when it stops being suspected. Each reply then raises the window by one.
 const RECOVERY_WINDOW: usize = 1;
 
 /// The largest possible window, which is also a worker's initial window. It is so high that it never matters in
@@ -24,8 +26,8 @@ const MAX_WINDOW: usize = 1024;
 #[derive(Debug)]
 pub struct Health {
     missed_replies: u32,
-    /// The number of jobs whose reply is overdue. A job counts for as long as this node queries the worker about its
-    /// status.
+    /// The number of *overdue* jobs: jobs whose reply is late. A job stops being overdue when this node stops asking
+    /// the worker about it.
     overdue_jobs: u32,
     /// The maximum number of outstanding jobs.
     window: usize,
@@ -62,7 +64,7 @@ impl Health {
         self.missed_replies = 0;
     }
 
-    /// Records the reply to a job, and raises the limit on outstanding jobs.
+    /// Records the reply to a job, and raises the window by one.
     pub fn record_reply(&mut self) {
         self.window = (self.window + 1).min(MAX_WINDOW);
     }
@@ -72,7 +74,7 @@ impl Health {
         self.missed_replies += 1;
     }
 
-    /// Counts one more overdue job if `is_overdue` is true, and one fewer if it is false.
+    /// Records that a job has become overdue (`true`), or is no longer overdue (`false`).
     pub fn update_overdue_count(&mut self, is_overdue: bool) {
         if is_overdue {
             self.overdue_jobs += 1;

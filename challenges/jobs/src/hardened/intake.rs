@@ -1,6 +1,6 @@
 //! Tracks the jobs that this node has accepted. A job comes directly from a client, or is forwarded by another node.
-//! This node assigns each job to a *worker*, the node that runs the job. This node remains responsible until the job
-//! completes.
+//! This node assigns each job to a *worker*, the node that runs the job. This node remains responsible for the job
+//! until the job completes.
 
 use std::collections::BTreeMap;
 
@@ -17,8 +17,8 @@ struct OpenJob {
     attempt: Attempt,
     /// Whether another node forwarded the job to this node.
     is_forwarded: bool,
-    /// Each caller that waits for the job has one channel here. When the job completes, each channel receives the
-    /// worker's index. If another node takes over the job, the channels are dropped.
+    /// One channel for each caller that waits for the job. When the job completes, the worker's index is sent on each
+    /// channel. If another node takes over the job, the channels are dropped.
     waiters: Vec<oneshot::Sender<WorkerIndex>>,
 }
 
@@ -39,8 +39,8 @@ impl Intake {
     /// Accepts a job, and returns a channel that yields the worker's index once the job has run. The job is not queued
     /// again if it is already open or has recently completed.
     ///
-    /// If another node forwarded the job, `forwarded_attempt` identifies that node's attempt. It is `None` if the job
-    /// came directly from a client.
+    /// `units` is the job's size, in units of work. `forwarded_attempt` is `None` if the job came directly from a
+    /// client. Otherwise it identifies the attempt in which another node forwarded the job.
     pub fn accept_job(
         &mut self,
         id: &JobId,
@@ -112,8 +112,10 @@ impl Intake {
         &mut self.waiting_jobs
     }
 
-    /// Puts a job back in the queue and starts a new attempt. An `Attempt` has two retry counters. If another node
-    /// forwarded the job (`is_passed` is set), this method increments `turn`. Otherwise it increments `round`.
+    /// Puts a job back in the queue and starts a new attempt.
+    ///
+    /// An `Attempt` has two counters. The node that got the job from the client increments `round`. A node that got the
+    /// job from another node increments `turn`.
     pub fn requeue(&mut self, job: Job) {
         if let Some(open_job) = self.open_jobs.get_mut(&job.id) {
             if job.is_passed {

@@ -41,18 +41,20 @@ pub struct Report {
     pub free_in_us: Vec<u64>,
     /// The number of running and queued jobs.
     pub jobs: usize,
-    /// The highest sequence number ([`Run::number`]) that the worker has received from the recipient of this report.
-    /// The reported load does not yet include the jobs from later requests.
+    /// The highest sequence number ([`Run::number`]) that this worker has received from the report's recipient.
+    /// Requests with higher numbers are not yet included in the reported load.
     pub seen: u64,
 }
 
-/// An attempt to run a job. The attempts of one job are ordered by `round` and then by `turn`.
+/// Identifies an attempt to run a job. The attempts of one job are ordered by `round` and then by `turn`.
+///
+/// The node that receives a job from a client may forward the job to a *dispatcher*, which then chooses the worker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Attempt {
-    /// The number of retries by the node that received the job from the client.
+    /// How many times the job has been retried by the node that received it from the client.
     pub round: u32,
-    /// The attempt number within one `round`. If the job was forwarded with `Mode::Anywhere`, the receiving node
-    /// numbers its own attempts in this field, starting at 1. If the job was not forwarded, the field is 0.
+    /// Counts the dispatcher's attempts within one `round`, starting at 1. It is 0 if the job was not forwarded to a
+    /// dispatcher.
     pub turn: u32,
 }
 
@@ -64,7 +66,7 @@ pub enum Mode {
     Queue,
     /// The receiver runs the job if a slot is free or about to become free, and refuses the job otherwise.
     IfFree,
-    /// The receiver chooses a worker for the job, as it does for a job from a client.
+    /// The receiver acts as the job's dispatcher, and chooses a worker for the job.
     Anywhere,
 }
 
@@ -121,7 +123,7 @@ pub enum Outcome {
     Ran {
         /// The node that ran it.
         worker: Rc<str>,
-        /// The time from the request's arrival until this answer was sent, in microseconds.
+        /// How long the responding node took to answer the request, in microseconds.
         held_us: u64,
     },
     /// The job is queued or running.

@@ -1,4 +1,7 @@
-//! A node's view of a peer: its latest load report and its response times.
+//! A node's view of a peer: the peer's latest load report and its response times.
+//!
+//! Each job that this node sends to the peer gets a sequence number. A load report acknowledges the highest sequence
+//! number that the peer has received.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,11 +12,11 @@ use crate::hardened::health::Health;
 use crate::hardened::message::{Capacity, Mode, Report};
 use crate::steps::Candidate;
 
-/// The half-life with which job counts and response time estimates decay.
+/// The half-life of the exponential decay in `DecayingCount` and in the average response time.
 const HALF_LIFE: Duration = Duration::from_secs(1);
 
-/// The minimum reply timeout. As in TCP, the timeout is normally the mean round-trip time plus four mean deviations. It
-/// needs a minimum because a process on a busy machine may not be scheduled for a while.
+/// The minimum reply timeout. As in TCP, the timeout is normally the mean round-trip time plus four mean deviations. A
+/// very short timeout would expire too often, because a process on a busy machine can stall for a while.
 const MIN_REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The round-trip time that is assumed before the first measurement.
@@ -71,24 +74,24 @@ pub struct Peer {
     pub outstanding: usize,
     /// A decaying count of the jobs that the peer has assigned to this node.
     pub received_jobs: DecayingCount,
-    /// A number that changes when the peer restarts. Like `capacity`, `free_at` and `jobs`, it comes from the peer's
-    /// latest report.
+    /// A number that changes when the peer restarts. The fields `incarnation`, `capacity`, `free_at` and `jobs` come
+    /// from the peer's latest report.
     incarnation: Option<u64>,
     capacity: Option<Capacity>,
     /// The time at which each of the peer's slots will be free. A slot runs one job at a time.
     free_at: Vec<Instant>,
     /// The number of running and queued jobs.
     jobs: usize,
-    /// The highest sequence number that the peer has acknowledged in a report. Each job that this node sends to the
-    /// peer gets the next sequence number.
+    /// The highest sequence number that the peer has acknowledged.
     last_acked_number: u64,
     /// The sequence number of the last job sent to the peer.
     last_sent_number: u64,
-    /// The jobs that were sent to the peer but that its latest report does not count yet. Each entry is a job's
-    /// sequence number and expected end time.
+    /// The outstanding jobs that the peer has not acknowledged yet. They are missing from its latest report. Each entry
+    /// holds a job's sequence number and its expected end time.
     in_flight: VecDeque<(u64, Instant)>,
     round_trip: RoundTripEstimate,
-    /// A moving average of the response times. It jumps to each new peak.
+    /// A moving average of the response times. It rises immediately after a slow response, but falls only gradually (a
+    /// peak EWMA).
     peak_response_time: Duration,
     last_response_at: Option<Instant>,
 }
@@ -142,8 +145,8 @@ impl Peer {
         self.in_flight.retain(|&(number, _)| number > acked_number);
     }
 
-    /// Describes this peer for a load-balancing policy. Returns `None` if the peer's capacity is unknown. `position` is
-    /// the peer's index in the list of nodes.
+    /// Returns this peer as a `Candidate`, which is the input of a load-balancing policy. Returns `None` if the peer's
+    /// capacity is unknown. `position` is the peer's index in the list of nodes.
     pub fn candidate(&self, position: usize, now: Instant) -> Option<Candidate> {
         let mut candidate = Candidate {
             position,
@@ -161,8 +164,8 @@ impl Peer {
     }
 
     /// Records that a job with `units` units of work is being sent to the peer. Returns the job's sequence number. A
-    /// job sent with `Mode::Anywhere` is not counted against the peer's slots, because the peer may pass it on to
-    /// another worker.
+    /// job sent with `Mode::Anywhere` is not counted against the peer's slots, because that mode lets the peer forward
+    /// the job to another node.
     pub fn record_sent_job(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
         self.last_sent_number += 1;
         self.outstanding += 1;
@@ -210,8 +213,8 @@ impl Peer {
         self.last_response_at = Some(now);
     }
 
-    /// Returns the moving average of the response times. The average jumps to each new peak (it is a peak EWMA). It
-    /// decays over time, so that an unused worker is eventually tried again.
+    /// Returns the moving average of the response times. The result decays toward zero while no responses arrive, so
+    /// that a peer that was once slow is eventually tried again.
     pub fn decayed_response_time(&self, now: Instant) -> Duration {
         let age = self.last_response_at.map_or(Duration::ZERO, |at| now - at);
         self.peak_response_time.mul_f64(decay_factor(age))

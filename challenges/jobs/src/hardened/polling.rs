@@ -1,7 +1,6 @@
 //! Queries other nodes about overdue jobs, and probes whether nodes are alive.
 //!
-//! An *attempt* is one try at running a job on a particular node. A job is *overdue* if that node has not replied by
-//! the expected time.
+//! An *attempt* is one try at running a job on a particular node. A job is *overdue* if that node's reply is late.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -14,7 +13,7 @@ use crate::hardened::health::MAX_MISSED_REPLIES;
 use crate::hardened::message::{Answer, Attempt, JobId, Outcome, StatusQuery};
 use crate::hardened::peer::Peer;
 
-/// The grace period for a reply. A job becomes overdue when its reply is late by this much.
+/// A job becomes overdue this long after its reply was expected.
 pub(crate) const OVERDUE_AFTER: Duration = Duration::from_millis(50);
 
 /// If a timer is late by more than this duration, we assume that the local process was paused. After such a pause, a
@@ -28,9 +27,9 @@ pub(crate) enum AttemptResult {
     Ran(usize),
     /// The node had no free slot for the job.
     Busy,
-    /// The attempt was canceled. Another node had forwarded the job to this node, and has now taken the job back.
+    /// The attempt was canceled, for example because the node that submitted the job has taken the job back.
     Withdrawn,
-    /// The queried node did not have the job, and will never start this attempt.
+    /// A status query found that the node does not have the job. The node will never start this attempt.
     Absent,
     /// The node does not answer.
     Unreachable,
@@ -49,6 +48,7 @@ impl Balancer {
             }
             Outcome::Refused { withdrawn: true } => Some(AttemptResult::Withdrawn),
             Outcome::Refused { withdrawn: false } => Some(AttemptResult::Busy),
+            // `Held` means that the job is still queued or running. `Alive` is the reply to a probe.
             Outcome::Held { .. } | Outcome::Alive => None,
         }
     }
@@ -76,7 +76,7 @@ impl Drop for OverdueGuard<'_> {
 }
 
 /// Waits until `query_at`, and then asks `node` for the status of a job. Keeps polling while the job is queued or
-/// running on that node. If a query times out, the next query also asks the node to drop the job if it is still queued.
+/// running on that node. After a query times out, the next query also tries to withdraw the job from the node's queue.
 pub(crate) async fn poll_job_status(
     balancer: &Rc<Balancer>,
     job: &JobId,
@@ -96,7 +96,6 @@ pub(crate) async fn poll_job_status(
         let mut timeout_count = 0;
         let time_left = loop {
             match query_job_status(balancer, job, attempt, node, timeout_count > 0).await {
-                // `Held` means that the job is still queued or running.
                 Some(Outcome::Held { left_ms }) => break Duration::from_millis(left_ms),
                 Some(Outcome::Refused { .. }) => return AttemptResult::Absent,
                 Some(outcome) => {
@@ -114,11 +113,10 @@ pub(crate) async fn poll_job_status(
     }
 }
 
-/// Asks `node` for the status of a job. If `withdraw` is true, also asks the node to drop the job if it is still
-/// queued.
+/// Asks `node` for the status of a job. If `withdraw` is true and the job is still queued, the node drops the job.
 ///
-/// Returns `None` if the query times out. A timeout that coincides with a pause of this process does not count, and the
-/// query is sent again.
+/// Returns `None` if the query times out. However, if this process was paused during the wait, the function sends the
+/// query again instead.
 async fn query_job_status(
     balancer: &Rc<Balancer>,
     job: &JobId,
@@ -176,8 +174,8 @@ async fn call_peer(
     }
 }
 
-/// Probes each peer that is suspected of having crashed or has not yet reported its capacity. This function is called
-/// only when a job arrives, so an idle cluster sends no probes.
+/// Probes the peers that may have crashed, and the peers that have not yet reported their capacity. This function is
+/// called only when a job arrives, so an idle cluster sends no probes.
 pub fn probe_peers(balancer: &Rc<Balancer>) {
     let now = Instant::now();
     let is_due = |peer: &mut Peer| {

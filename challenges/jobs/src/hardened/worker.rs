@@ -1,8 +1,8 @@
 //! The worker, which runs jobs in a fixed number of slots, queues the rest, and records which jobs have run.
 //!
-//! Each request to run a job belongs to a numbered *attempt*. The sender *cancels* an attempt before it sends the job
-//! elsewhere, so that a delayed request cannot start the job here too. To *withdraw* a job is to remove it from the
-//! queue.
+//! The node that asks a worker to run a job is the *sender*. Each such request belongs to a numbered *attempt*. The
+//! sender *cancels* the attempt before it tries another worker, so that a delayed request cannot run the job a second
+//! time. To *withdraw* a job is to remove it from the queue.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -14,12 +14,12 @@ use tokio::time::Instant;
 use crate::hardened::expiring::ExpiringMap;
 use crate::hardened::message::{Attempt, Capacity, JobId, Mode};
 
-/// A job sent with `Mode::IfFree` is accepted if a slot becomes free within this time. The sender predicts when a slot
-/// will be free, and that prediction is accurate only to a millisecond.
+/// A job sent with `Mode::IfFree` requires a free slot. A slot counts as free if it will become free within this time.
+/// The sender predicts when a slot will be free, but its prediction may be off by a millisecond.
 const ARRIVAL_TOLERANCE: Duration = Duration::from_millis(2);
 
 /// If the timer that ends a job fires late, the worker backdates the start of the next job by up to this much. The
-/// worker does not make up for a longer delay, because the process may have been paused.
+/// limit exists because a longer delay may be due to a process pause rather than to the timer.
 const MAX_TIMER_DELAY: Duration = Duration::from_millis(2);
 
 /// The status of a job on this worker.
@@ -56,8 +56,8 @@ struct State {
     queue: VecDeque<QueuedJob>,
     /// For each idle slot, the time at which its last job ended. Slots that have never run a job are not listed.
     freed_at: VecDeque<Instant>,
-    /// For each job, one channel per waiting task. A channel receives a message when the job has run, or is dropped if
-    /// the job is withdrawn.
+    /// For each job, one channel per waiting task. Each channel receives a message when the job has run. If the job is
+    /// withdrawn, its channels are closed instead.
     waiters: BTreeMap<JobId, Vec<oneshot::Sender<()>>>,
     /// The number of times that each job has run. These entries never expire, because the reply to the workload's
     /// `executed` request must list every job.
@@ -126,8 +126,9 @@ impl Worker {
         free_at
     }
 
-    /// Accepts a job with `units` units of work. The returned channel receives a message when the job has run, or is
-    /// closed if the job is withdrawn. A job that is already queued, running or finished is not queued again.
+    /// Accepts a job with `units` units of work. The returned channel receives a message when the job has run. If the
+    /// job is withdrawn, the channel is closed instead. A job that is already queued, running or finished is not queued
+    /// again.
     ///
     /// # Errors
     ///
@@ -206,7 +207,7 @@ impl Worker {
         state.freed_at.extend(state.running.remove(job));
         *state.run_counts.entry(job.clone()).or_default() += 1;
         for waiter in state.waiters.remove(job).into_iter().flatten() {
-            // Ignore the error if the waiter has given up.
+            // Ignore the error, which only means that the task has stopped waiting.
             let _ = waiter.send(());
         }
     }
@@ -224,7 +225,7 @@ impl Worker {
             return JobStatus::Absent;
         }
         drop(state);
-        // The job is queued. Assume that it ends when the last slot becomes free.
+        // The job is queued. Estimate its end as the time at which all running and queued jobs will have ended.
         let now = Instant::now();
         JobStatus::Held(self.free_at(now).last().copied().unwrap_or(now))
     }

@@ -1,10 +1,11 @@
-//! Step 4, `best`: jobs stay unassigned until a slot is free, and short jobs go first. A *slot* is a worker's capacity
-//! to run one job at a time.
+//! Step 4 of the lesson, `best`: jobs stay unassigned until a slot is free, and short jobs go first. Every node is also
+//! a worker. A worker has one or more *slots*, and each slot runs one job at a time.
 //!
-//! - *Late binding*: a waiting job is not assigned to a worker, so no slot idles while jobs queue elsewhere. The node
-//!   uses job sizes to predict when each slot will be free, and sends a job so that it arrives at that moment.
-//! - *One queue*: a node without a free slot forwards its jobs to a *dispatcher* node. The dispatcher is not elected.
-//!   It is simply the node that assigns the most jobs, and therefore has the freshest load information.
+//! - *Late binding*: a waiting job is not tied to a worker, so it can take a slot that becomes free anywhere. The node
+//!   uses job sizes to predict when a slot will become free, and sends the job just in time.
+//! - *One queue*: a node without a free slot passes its jobs on to a *dispatcher*. The dispatcher is not elected. It is
+//!   simply the node that assigns the most jobs. Workers report their load in their replies, so that node has the
+//!   freshest load information.
 //! - *Short jobs first*: jobs are ordered by deadline, where `deadline = arrival_time + SLOWDOWN_LIMIT * running_time`.
 //! - *Room for short jobs*: a job cannot be interrupted, so long jobs may occupy only [`LONG_JOB_SHARE`] of the slots.
 
@@ -18,16 +19,17 @@ use crate::hardened::message::Mode;
 
 /// The time from a job's arrival to its deadline, as a multiple of the job's running time.
 ///
-/// The value was tuned at 70% and 90% load. If it is as low as 4, long jobs delay short ones as soon as the cluster is
-/// overloaded. If it is infinite, the shortest job always goes first, and long jobs starve in an overloaded cluster.
+/// The value was tuned at 70% and 90% load. With a low value such as 4, long jobs delay short jobs as soon as the
+/// cluster is overloaded. With an infinite value, the shortest job always goes first, so long jobs starve in an
+/// overloaded cluster.
 const SLOWDOWN_LIMIT: u32 = 32;
 
 /// A job counts as long if it has more than this many units of work. About one job in forty is long, but long jobs make
 /// up a quarter of the total work.
 const LONG_JOB_UNITS: u64 = 10;
 
-/// The fraction of all slots that long jobs may occupy. If it is too high, short jobs find all slots busy. If it is
-/// lower than the long jobs' share of the work (a quarter), the backlog of long jobs grows without bound.
+/// The fraction of all slots that long jobs may occupy. If the fraction is too high, short jobs often have to wait for
+/// a slot. If it is below a quarter (the long jobs' share of the work), long jobs pile up without bound.
 const LONG_JOB_SHARE: f64 = 0.4;
 
 /// Orders jobs by their deadlines and sends each job when a slot is free.
@@ -38,7 +40,8 @@ impl Policy for Best {
         let Situation {
             now, me, workers, ..
         } = *situation;
-        // Choose the worker that would finish the job first. In a tie, prefer this node.
+        // Choose the worker whose result would arrive first, including the network latency (`one_way`). In a tie,
+        // prefer this node.
         let finish_time = |worker: &&Candidate| {
             let end = worker.earliest_start(now) + worker.service_time(job.units) + worker.one_way;
             (end, worker.position != me)
@@ -49,7 +52,8 @@ impl Policy for Best {
             .expect("there is a worker");
         let is_free = worker.earliest_start(now) <= now + worker.one_way + ARRIVE_EARLY;
         let can_start_here = is_free && worker.position == me;
-        // To *pass* a job is to forward it. `Later` and `Wait` both keep the job, but only `Later` reserves a slot.
+        // `Pass` hands the job to the dispatcher. `is_passed` means that the job has already been passed on once.
+        // `Wait` and `Later` both keep the job on this node, but only `Later` reserves the worker's next free slot.
         match situation.dispatcher {
             Some(dispatcher) if !job.is_passed && !can_start_here => Choice::Pass(dispatcher),
             _ if job.units > LONG_JOB_UNITS && !can_start_long_job(situation) => Choice::Wait,
@@ -65,12 +69,13 @@ impl Policy for Best {
     }
 
     fn mode(&self) -> Mode {
+        // A worker accepts a job only if a slot is free or about to become free.
         Mode::IfFree
     }
 }
 
-/// Returns whether the long jobs' share of the slots has room for one more job. A slot counts toward that share while
-/// it has more than [`LONG_JOB_UNITS`] units of work left.
+/// Returns whether long jobs occupy less than their share of the slots. A slot counts as occupied by a long job if it
+/// has more than [`LONG_JOB_UNITS`] units of work left.
 fn can_start_long_job(situation: &Situation<'_>) -> bool {
     let slots: usize = situation
         .workers

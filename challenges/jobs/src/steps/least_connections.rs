@@ -1,8 +1,8 @@
 //! The `least-connections` policy, which chooses the worker with the fewest outstanding jobs from this node.
 //!
-//! A job is *outstanding* from the time it is sent until the worker reports it as finished. Queued jobs count too, so a
-//! worker that is slow or busy with long jobs gets fewer new jobs. However, the policy ignores job sizes, worker
-//! capacities, and the jobs that other nodes have sent.
+//! A job is *outstanding* from the time it is sent until the worker reports it as finished. Outstanding jobs accumulate
+//! on a worker that is slow or is running long jobs, so such a worker gets fewer new jobs. However, the policy ignores
+//! job sizes, worker capacities, and the jobs that other nodes have sent.
 
 use glomers::Random;
 

@@ -1,9 +1,11 @@
 //! The `least-response-time` policy, which prefers workers that have recently responded quickly.
 //!
-//! As in Finagle and Linkerd, the policy chooses the worker with the lowest `response * (outstanding + 1)`.
-//! `outstanding` is the number of jobs that this node has sent to the worker and that still await a reply. `response`
-//! is the peak EWMA (exponentially weighted moving average) of the worker's response times. A slow response raises this
-//! average immediately, and the average then decays slowly.
+//! Like the load balancers in Finagle and Linkerd, the policy chooses the worker with the lowest
+//! `response * (outstanding + 1)`:
+//!
+//! - `response` is an exponentially weighted moving average of the worker's response times. A slow response raises the
+//!   average immediately, and the average then decays gradually. This is known as a peak EWMA.
+//! - `outstanding` is the number of unfinished jobs that this node has sent to the worker.
 //!
 //! The policy's weakness is that response times also depend on job sizes, which can differ by a factor of 100. One long
 //! job therefore makes its worker look slow.

@@ -26,8 +26,8 @@ pub use weighted_round_robin::WeightedRoundRobin;
 
 use crate::hardened::message::{Capacity, JobId, Mode};
 
-/// A job should reach its worker this long before its slot becomes free. Timers are accurate only to 1 ms, and it is
-/// cheaper to keep a job waiting than to leave a slot idle.
+/// A job is timed to reach its worker this long before the worker has a free slot. Timers are accurate only to 1 ms,
+/// and it is better for a job to wait briefly than for a slot to sit idle.
 pub const ARRIVE_EARLY: Duration = Duration::from_millis(1);
 
 /// A job that is not yet assigned to a worker.
@@ -39,25 +39,24 @@ pub struct Job {
     pub units: u64,
     /// The time at which the job arrived at this node.
     pub arrived_at: Instant,
-    /// Whether another node forwarded (passed) the job to this node. A job is forwarded at most once.
+    /// Whether another node has passed this job on to this node (see `Choice::Pass`). A job is passed on at most once.
     pub is_passed: bool,
 }
 
-/// This node's view of a worker that can be chosen for a job. A worker can be chosen only if it has reported its
-/// capacity and is not suspected of having crashed.
+/// This node's view of a worker that is eligible for jobs. To be eligible, a worker must have reported its capacity,
+/// and must not be suspected of having crashed.
 #[derive(Clone, Debug)]
 pub struct Candidate {
     /// The worker's index in the list of nodes.
     pub position: usize,
     /// The worker's slot count and speed.
     pub capacity: Capacity,
-    /// The time at which each slot will be free, in ascending order. The time is in the past for a slot that is free
-    /// now.
+    /// The times at which the slots become free, earliest first. If a slot is already free, its time is in the past.
     pub free_at: Vec<Instant>,
-    /// The number of jobs that this node has sent to the worker and that still await a reply.
+    /// The number of unfinished jobs that this node has sent to the worker.
     pub outstanding: usize,
-    /// An estimate of the worker's running and queued jobs, from all senders. It is the count in the worker's latest
-    /// load report, plus the jobs that this node has sent since that report.
+    /// The estimated number of running and queued jobs on the worker, no matter which node sent them. The estimate is
+    /// the count in the worker's latest load report, plus the jobs that this node has sent since that report.
     pub jobs: usize,
     /// A moving average of the worker's response times, which jumps to each new peak and then decays (a peak EWMA). It
     /// is zero before the first reply.
@@ -121,9 +120,9 @@ pub struct Situation<'a> {
     pub me: usize,
     /// The workers that can be chosen, sorted by position. There is at least one.
     pub workers: &'a [Candidate],
-    /// The position of the *dispatcher*, a peer to which a policy may forward jobs. The dispatcher is the peer that has
-    /// recently sent this node the most jobs. This field is `None` if this node got at least as many jobs from clients
-    /// as from any one peer.
+    /// The position of the *dispatcher*, which is the peer that has recently sent this node the most jobs. A policy may
+    /// pass jobs on to the dispatcher. This field is `None` if no peer has sent more jobs than this node's clients
+    /// have.
     pub dispatcher: Option<usize>,
 }
 
@@ -153,11 +152,12 @@ impl Situation<'_> {
 pub enum Choice {
     /// Sends the job to the worker at this position.
     Run(usize),
-    /// Keeps the job on this node, and reserves the next free slot of the worker at this position.
+    /// Plans to run the job later on the worker at this position, and reserves that worker's next free slot. Meanwhile,
+    /// the job stays on this node.
     Later(usize),
-    /// Keeps the job on this node without reserving a slot.
+    /// Keeps the job on this node. Unlike `Later`, this variant chooses no worker and reserves no slot.
     Wait,
-    /// Forwards the job to the node at this position. That node has fresher load information, and chooses the worker.
+    /// Passes the job on to the node at this position. That node has fresher load information, and chooses the worker.
     Pass(usize),
 }
 

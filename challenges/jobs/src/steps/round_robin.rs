@@ -1,4 +1,4 @@
-//! Step 2, `round-robin`: choose each worker in turn.
+//! Step 2 of the lesson, `round-robin`: choose each worker in turn. Every node is also a worker.
 //!
 //! This policy gives every worker the same *number* of jobs, which is enough if all jobs and all workers are alike. It
 //! ignores job sizes and worker capacities. Each node cycles through the workers independently of the other nodes.
@@ -10,7 +10,7 @@ use super::{Choice, Job, Policy, Situation};
 /// Chooses the next worker in the node list.
 #[derive(Default)]
 pub struct RoundRobin {
-    /// The index of the most recently chosen worker in the node list, or `None` before the first job.
+    /// The worker that got the previous job, as an index into the node list. It is `None` before the first job.
     last: Option<usize>,
 }
 

@@ -1,10 +1,11 @@
-//! Step 3, `two-choices`: choose the less loaded of two random workers.
+//! Step 3 of the lesson, `two-choices`: choose the less loaded of two random workers.
 //!
-//! A worker's *load* is its number of jobs per slot, according to the worker's latest report. Each *slot* can run one
-//! job at a time.
+//! A worker has one or more *slots*, and each slot runs one job at a time. The worker's *load* is its number of jobs
+//! per slot. Nodes learn about the load from reports that the workers send.
 //!
-//! With *n* workers and two random choices, the longest queue has a length of about log log *n*. With one random
-//! choice, the length is about log *n* / log log *n* (Mitzenmacher).
+//! With `n` workers, this policy keeps the longest queue at about `log log n` jobs. Choosing a single random worker
+//! would give about `log n / log log n` jobs. See Mitzenmacher, "The Power of Two Choices in Randomized Load
+//! Balancing".
 //!
 //! This policy tolerates stale load reports. Even if all nodes have the same reports, they sample different workers, so
 //! they do not all overload the worker that looks best.
@@ -21,7 +22,7 @@ impl Policy for TwoChoices {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {
         let count = situation.workers.len();
         let [a, b] = [(); 2].map(|()| &situation.workers[rng.random_range(0..count)]);
-        // a.jobs / a.slots <= b.jobs / b.slots, without division.
+        // Compare the two loads (`jobs / slots`). Cross-multiply to avoid a division.
         if a.jobs * b.capacity.slots <= b.jobs * a.capacity.slots {
             Choice::Run(a.position)
         } else {

@@ -1,10 +1,10 @@
-//! The `weighted-round-robin` policy, which cycles through the workers but chooses larger workers more often. A
-//! worker's *weight* is its number of slots, and each *slot* can run one job at a time.
+//! The `weighted-round-robin` policy, which cycles through the workers but favors those with a higher *weight*. A
+//! worker's weight is its number of *slots*, and each slot runs one job at a time.
 //!
-//! The algorithm is nginx's smooth weighted round-robin. Each worker has a *credit*. For each job, the policy adds
-//! every worker's weight to that worker's credit, and chooses the worker with the most credit. It then subtracts the
-//! sum of all weights from the chosen worker's credit. As a result, a worker with many slots is chosen at even
-//! intervals rather than in bursts.
+//! The algorithm is nginx's smooth weighted round-robin. The policy keeps a counter, called the *credit*, for each
+//! worker. To place a job, it first increases each worker's credit by that worker's weight. It then chooses the worker
+//! with the most credit, and subtracts the sum of all weights from that worker's credit. As a result, a worker with
+//! many slots is chosen at regular intervals rather than in bursts.
 //!
 //! The policy uses only slot counts, so it ignores queue lengths and does not notice a slow worker.
 
@@ -17,7 +17,7 @@ use super::{Choice, Job, Policy, Situation};
 /// Cycles through the workers, and gives each worker a number of jobs that is proportional to its slot count.
 #[derive(Default)]
 pub struct WeightedRoundRobin {
-    /// The current credit of each worker, keyed by the worker's index in the node list.
+    /// The current credit of each worker. The key is the worker's index in the list of nodes.
     credit: BTreeMap<usize, i64>,
 }
 

@@ -1,4 +1,5 @@
-//! Runs every load-balancing policy against the adversary, a fault injector that watches the run to choose its targets.
+//! Runs every load-balancing policy against the adversary. The adversary is a nemesis that watches the traffic and
+//! chooses which nodes to attack.
 
 use eddy_bench::simulation::{FaultKind, secs};
 use jobs::policy::Kind;
@@ -6,7 +7,7 @@ use jobs::policy::Kind;
 use crate::attack::{Traffic, assert_survives};
 use crate::swarm::{run, swarm};
 
-/// Runs nodes that use `policy` against the adversary, and asserts that every run is correct. The runs are short and
+/// Asserts that a cluster with the given `policy` stays correct while the adversary attacks it. The runs are short and
 /// have few clients, to keep the tests fast. No node is killed, because nodes do not persist their state.
 fn assert_policy_survives(policy: Kind) {
     // A swarm generates a random configuration for each seed. Each run lasts 4 s, and its last second has no faults.
@@ -14,9 +15,11 @@ fn assert_policy_survives(policy: Kind) {
         .clients_per_node(2..=6)
         .time_limit(secs(4), secs(1))
         .without(&[FaultKind::Kill]);
+    // `BetweenNodes` declares that the nodes exchange messages, so the adversary is expected to drop some of them.
     assert_survives(swarm, Traffic::BetweenNodes, |config| run(config, policy));
 }
 
+/// `Best` is the default policy. It holds each job until a worker has a free slot.
 #[test]
 fn best_policy_loses_no_jobs() {
     assert_policy_survives(Kind::Best);

@@ -17,8 +17,8 @@ pub const NODES: usize = 5;
 /// The one-way latency between two nodes in a data center.
 pub const LATENCY: Duration = Duration::from_micros(500);
 
-/// The number of clients per node. It is high enough that no job waits for a free client, so only the policy
-/// determines the order of jobs.
+/// The number of clients per node. A client submits one job at a time. With this many clients, one is always available
+/// for a new job, so only the policy determines the order of jobs.
 const CLIENTS_PER_NODE: usize = 400;
 
 /// The capacities and faults of a cluster. A node's capacity is its number of *slots*. Each slot runs one job at a
@@ -40,7 +40,8 @@ pub enum Scenario {
 }
 
 impl Scenario {
-    /// Returns the value for `--capacities`: a list of slot counts, which are assigned to the nodes round-robin.
+    /// Returns the value for `--capacities`: the nodes' slot counts, separated by commas. The list is repeated until
+    /// every node has a count.
     pub fn capacities(self) -> &'static str {
         match self {
             Scenario::Unequal => "1,4",
@@ -64,7 +65,7 @@ impl Scenario {
     }
 }
 
-/// Returns a cluster with this policy and scenario.
+/// Returns a cluster whose nodes use `policy`. The scenario determines which faults are injected.
 pub fn cluster(seed: Seed, policy: Kind, scenario: Scenario) -> Simulation {
     let simulation = Simulation::new(seed)
         .nodes(NODES, move |cx: &Context| Jobs::new(cx, policy))
@@ -75,8 +76,8 @@ pub fn cluster(seed: Seed, policy: Kind, scenario: Scenario) -> Simulation {
     }
 }
 
-/// Returns a load that lasts 20 s. The last 4 s have no faults. `utilization` is the fraction of the cluster's capacity
-/// that the jobs need.
+/// Returns 20 s of client traffic. No faults occur in the last 4 s. `utilization` is the fraction of the cluster's
+/// capacity that the jobs need.
 pub fn load(scenario: Scenario, utilization: f64) -> Load {
     Load::of(workload::Jobs)
         .option("load", utilization)
@@ -89,5 +90,5 @@ pub fn load(scenario: Scenario, utilization: f64) -> Load {
 /// Returns the verdict and the metrics of a run.
 pub fn analysis(run: &Run) -> &JobsAnalysis {
     let analysis = run.results().workload_as();
-    analysis.expect("the workload is jobs")
+    analysis.expect("the run uses the `jobs` workload")
 }

@@ -7,7 +7,7 @@ use glomers::Context;
 use jobs::Jobs;
 use jobs::policy::Kind;
 
-/// A client submits two jobs to node `n0`. That node may hand either job to the second node.
+/// A client submits two jobs to node `n0`. That node may run each job itself or forward it to `n1`.
 #[test]
 fn each_job_runs_once_in_every_schedule() {
     // Allow up to two timeouts per schedule, or three in long test runs such as `make sim`.

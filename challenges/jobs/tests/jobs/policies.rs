@@ -1,6 +1,6 @@
-//! Tests every load-balancing policy under each fault. The reply to a job names a worker, and the workload's checker
-//! verifies that the job ran on that worker. A job may run twice only if a fault hit a worker while the job was
-//! running.
+//! Tests every load-balancing policy under each kind of fault. When a job finishes, the client is told which worker ran
+//! it, and the workload's checker verifies that claim. A job must normally run only once. It may run twice if a fault
+//! hits a worker while the job is running.
 
 use eddy_bench::simulation::{Run, for_seeds, secs};
 use jobs::policy::Kind;
@@ -11,6 +11,7 @@ use crate::cluster::{Scenario, analysis, cluster, load};
 fn assert_all_policies_survive(scenario: Scenario, is_as_expected: fn(&Run) -> bool) {
     for_seeds(1, |seed| {
         for policy in Kind::ALL {
+            // The jobs need half of the cluster's capacity.
             let load = load(scenario, 0.5).time_limit(secs(9));
             let run = cluster(seed, policy, scenario).run(load);
             run.assert_valid();
@@ -24,6 +25,7 @@ fn assert_all_policies_survive(scenario: Scenario, is_as_expected: fn(&Run) -> b
 
 #[test]
 fn every_job_runs_once_without_faults() {
+    // `Equal` gives all workers the same capacity, and `Unequal` does not.
     assert_all_policies_survive(Scenario::Equal, |run| run.ok_fraction() == 1.0);
     assert_all_policies_survive(Scenario::Unequal, |run| run.ok_fraction() == 1.0);
 }
@@ -48,10 +50,10 @@ fn only_jobs_affected_by_a_pause_run_twice() {
     assert_all_policies_survive(Scenario::Pause, |run| run.pauses() > 0);
 }
 
-/// A job's *slowdown* is its response time divided by its service time. This test divides the policy's p99 slowdown by
-/// the p99 slowdown of each of two reference schedulers. The *ideal* scheduler can preempt jobs. The *central*
-/// scheduler cannot, but it has one queue for the whole cluster. A policy cannot preempt jobs either, so it comes close
-/// to the ideal scheduler only at low load.
+/// A job's *slowdown* is its response time divided by its service time. This test compares the p99 slowdown of the
+/// policy `Kind::Best` with that of two reference schedulers. The *ideal* scheduler can preempt jobs. The *central*
+/// scheduler has one queue for the whole cluster, but cannot preempt jobs. `Kind::Best` cannot preempt jobs either, so
+/// it comes close to the ideal scheduler only at low load.
 #[test]
 fn best_policy_is_close_to_reference_schedulers() {
     let cases_for = |scenario, utilizations: &[f64]| {

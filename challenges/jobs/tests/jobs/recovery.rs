@@ -1,4 +1,4 @@
-//! Tests the bound on recovery time that `DESIGN.md` states.
+//! Tests that the cluster recovers from a fault within the time that `DESIGN.md` promises.
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -19,8 +19,11 @@ fn worker(completion: Option<&Operation>) -> Option<&str> {
     completion?.value.get("worker")?.as_str()
 }
 
-/// Returns the time from the end of the fault until full service. The cluster is in full service once no more jobs
-/// fail, and every worker has completed a new job from n0, which receives most of the jobs.
+/// Returns how long the cluster took to recover after the fault ended. Only jobs submitted after the fault are
+/// considered. The cluster has recovered once both of these conditions hold:
+///
+/// - No more jobs fail.
+/// - Every worker has completed a job that was submitted to n0. Clients submit most of their jobs to n0.
 fn recovery_time(run: &Run) -> Duration {
     let new_jobs = || {
         run.history()
@@ -50,7 +53,8 @@ fn recovery_time(run: &Run) -> Duration {
 fn cluster_recovers_from_every_fault_within_the_bound() {
     let worst_time = Mutex::new(Duration::ZERO);
     for_seeds(1, |seed| {
-        // Spare n0. If it stopped, all of its clients would still be waiting for their timeouts when it returned.
+        // Never kill or pause n0. If n0 stopped, all of its clients would still be waiting for old requests to time out
+        // at the end of the fault.
         let victim = Target::Node(1 + seed.0 as usize % (NODES - 1));
         let faults = [
             Kill::of(victim).between(FAULT_START, FAULT_END),
@@ -59,18 +63,17 @@ fn cluster_recovers_from_every_fault_within_the_bound() {
             Partition::of([PartitionKind::OneWay]).between(FAULT_START, FAULT_END),
         ];
         for fault in faults {
+            // All nodes have equal capacity, and the jobs need 70% of the cluster's capacity.
             let run = cluster(seed, Kind::Best, Scenario::Equal)
                 .nemesis(fault)
                 .run(load(Scenario::Equal, 0.7).time_limit(FAULT_END + secs(4)));
             run.assert_valid();
             let time = recovery_time(&run);
             assert!(time <= RECOVERY_BOUND, "{}: {time:?}", run.description());
-            let mut worst_time = worst_time.lock().expect("no assertion holds the lock");
+            let mut worst_time = worst_time.lock().expect("the lock is not poisoned");
             *worst_time = time.max(*worst_time);
         }
     });
-    let worst_time = worst_time
-        .into_inner()
-        .expect("no assertion holds the lock");
+    let worst_time = worst_time.into_inner().expect("the lock is not poisoned");
     eprintln!("jobs: worst recovery time {worst_time:.2?}");
 }

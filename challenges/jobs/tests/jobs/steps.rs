@@ -1,4 +1,5 @@
-//! Tests what each step of the lesson achieves and how it fails. The tests that inject faults are in module `policies`.
+//! Tests the strengths and weaknesses of the load-balancing policies. Each policy is one *step* of the lesson in this
+//! crate's README. The tests that inject faults are in module `policies`.
 
 use eddy_bench::simulation::secs;
 use eddy_bench::workload::JobsAnalysis;
@@ -22,9 +23,11 @@ fn p99_slowdown(policy: Kind, scenario: Scenario) -> f64 {
     slowdown.expect("jobs ran")
 }
 
-/// Each step's slowdown is divided by the slowdown of a central scheduler, which has one queue for all workers. The
-/// `two-choices` policy assigns each job to one worker's queue as soon as the job arrives, so it is much slower than
-/// the central scheduler. The `best` policy is nearly as fast as the central scheduler.
+/// Compares each step's slowdown with the slowdown of a central scheduler, which has one queue for all workers.
+///
+/// The `two-choices` policy assigns each job to one worker's queue as soon as the job arrives. A job can then wait
+/// there while another worker is idle, so this policy is much slower than the central scheduler. The `best` policy is
+/// nearly as fast as the central scheduler.
 #[test]
 fn each_step_lowers_p99_slowdown() {
     let steps = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];

@@ -8,6 +8,7 @@ use glomers::prelude::*;
 use jobs::Jobs;
 use jobs::policy::Kind;
 
+/// Returns the swarm. Each run lasts 12 s, and the last 4 s are free of faults.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Jobs)
         .nodes(1..=7)
@@ -37,9 +38,8 @@ pub fn run(config: &Configuration, policy: Kind) -> Run {
 fn best_policy_is_safe_under_random_faults() {
     swarm().for_each(10, |config| {
         let run = run(config, Kind::Best);
-        // Accept an unknown verdict if a worker was killed, because the checker may then have nothing to check. The
-        // killed worker forgets which jobs it ran. If all clients were waiting for that worker, they also submit no
-        // further jobs.
+        // After a kill, accept an unknown verdict, because the checker may have no jobs to check. The killed node
+        // forgets the jobs that it ran. If all clients are waiting for that node, no new jobs are submitted either.
         let verdict = run.results().workload().verdict();
         if run.kills() == 0 || verdict != Verdict::Unknown {
             run.assert_safe();

@@ -1,11 +1,11 @@
-//! The journal of a shard. A *shard* is a group of keys with one leader, and its *journal* is a single ordered sequence
-//! of the messages for all of those keys.
+//! The journal of a shard. A *shard* is a group of keys that share one leader. The shard's *journal* holds the messages
+//! for all of those keys, in a single sequence.
 //!
 //! Each replica of a journal is a prefix of the leader's journal. A follower can therefore acknowledge the messages of
 //! all keys with a single number, the length of its replica.
 //!
-//! Each key also has a *log*, which clients read. The log consists of the key's committed messages, and the *n*-th of
-//! these messages has offset *n*. Offsets therefore have no gaps, and all nodes compute the same offsets.
+//! Each key also has a *log*, which clients read. The log consists of the key's committed messages, and a message's
+//! offset is its index in the log. Offsets therefore have no gaps, and all nodes compute the same offsets.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -23,8 +23,8 @@ pub struct Entry {
     pub key: Rc<str>,
     /// The client's message.
     pub msg: Value,
-    /// The node that received the request from the client, and that node's incarnation number, which increases with
-    /// each restart.
+    /// The node that received the request from the client, together with its incarnation number. The incarnation number
+    /// increases with each restart.
     pub origin: Member,
     /// The sequence number of the request. Each origin keeps a separate sequence for each shard, starting at 1.
     pub number: u64,
@@ -89,13 +89,13 @@ impl Journal {
         self.logs.iter().map(|(key, log)| (key, log.len()))
     }
 
-    /// Returns the entries at these positions.
+    /// Returns the entries whose positions are in `range`.
     pub fn entries(&self, range: Range<usize>) -> &[Entry] {
         &self.entries[range]
     }
 
-    /// Appends an entry if it has the next sequence number of its origin, and returns whether it was appended. A
-    /// retried request is therefore never stored twice.
+    /// Appends an entry only if its sequence number is the next one expected from its origin. This check keeps a
+    /// retried request from being stored twice. Returns whether the entry was appended.
     pub fn append_next(&mut self, entry: Entry) -> bool {
         let Member { node, incarnation } = entry.origin;
         let next_number = match self.latest_requests.get(&node) {

@@ -4,8 +4,8 @@
 //! compare-and-set, which expects the version that the node last saw. If two nodes attempt a change concurrently, only
 //! one succeeds.
 //!
-//! Nodes contact lin-kv only to manage leadership, and the clients' messages never pass through it. PacificA (Lin et
-//! al., 2008) and Kafka's controller use the same design: a small linearizable store decides which node leads.
+//! Nodes contact lin-kv only to manage leadership. Client data never passes through lin-kv. PacificA (Lin et al., 2008)
+//! and Kafka's controller use the same design: a small linearizable store decides which node leads.
 
 use glomers::prelude::*;
 
@@ -36,13 +36,13 @@ impl From<Member> for (usize, u64) {
     }
 }
 
-/// The leadership record of a shard. Each in-sync member stores every committed entry.
+/// The leadership record of a shard. Each in-sync member stores every committed entry of the shard's *journal* (its
+/// replicated log).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leadership {
     /// Incremented on every change to the record.
     pub version: u64,
-    /// Incremented whenever the leader changes. Within an epoch, the leader's journal (its log of entries) is
-    /// append-only.
+    /// Incremented whenever the leader changes. Within an epoch, the leader's journal is append-only.
     pub epoch: u64,
     /// The only member that may append new entries to the journal.
     pub leader: Member,

@@ -1,4 +1,7 @@
-//! A broker's connection to another broker. It schedules messages, tracks acknowledgements, and detects failures.
+//! The connection (*link*) from this node to another broker, called the *peer*. A link schedules messages, tracks
+//! acknowledgements, and detects failures.
+//!
+//! Messages that request an acknowledgement are numbered consecutively. Other messages have no number.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -16,7 +19,7 @@ pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
 /// The peer is suspected of having failed once a message has been unacknowledged for this duration plus two round
-/// trips. The broker holds back client requests that depend on a suspected peer.
+/// trips. This node holds back client requests that depend on a suspected peer.
 const SUSPECT_AFTER: Duration = Duration::from_millis(300);
 
 /// The peer is considered dead once it has acknowledged nothing for this duration plus two round trips.
@@ -24,10 +27,10 @@ pub const DEAD_AFTER: Duration = Duration::from_secs(1);
 
 /// The maximum amount by which a round-trip sample may exceed the current average. Larger samples are capped.
 ///
-/// The cap matters when a partition or a pause delays an acknowledgement. A sample has a weight of 1/8 in the average,
-/// and the `DEAD_AFTER` timeout is extended by two round trips. One delayed acknowledgement therefore postpones the
-/// next failover by at most a quarter of this duration. With a lower cap, the average would adapt more slowly to a
-/// network that really is slow.
+/// The cap matters when a partition or a pause delays an acknowledgement. One sample can raise the average by at most
+/// 1/8 of the cap. Failover waits for `DEAD_AFTER` plus two average round trips, so that sample postpones the next
+/// failover by at most 2/8 of the cap. With a lower cap, the average would adapt more slowly to a network that really
+/// is slow.
 const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
 
 /// The maximum number of unacknowledged messages whose send times are tracked.
@@ -40,9 +43,9 @@ pub struct Link {
     pub incarnation: u64,
     /// The highest message number that this node has received from the peer.
     pub highest_received: u64,
-    /// The keys that have a committed consumer offset that the peer has yet to acknowledge. Each key maps to the number
-    /// of the first message that carried the offset, or to `None` if the offset has not been sent yet. Every later
-    /// message repeats the offset until the peer acknowledges it.
+    /// Tracks the committed consumer offsets that the peer has not acknowledged yet. Maps each offset's key to the
+    /// number of the first message that carried the offset, or to `None` if the offset has not been sent yet. Every
+    /// later message repeats the offset until the peer acknowledges it.
     pub unacked_offsets: BTreeMap<Rc<str>, Option<u64>>,
     /// The retransmission timer for `unacked_offsets`.
     pub offsets_retry: RetryTimer,
@@ -58,13 +61,13 @@ pub struct Link {
     unacked_messages: VecDeque<(u64, Instant)>,
     /// When the last acknowledgement arrived, or when the link was created or reset.
     acked_at: Instant,
-    /// When this node first heard from the peer's current incarnation. Until then, this is the link's creation time.
+    /// When this node first heard from the peer's current incarnation. The initial value is the link's creation time.
     first_heard_at: Instant,
     /// The moving average of the round-trip time.
     round_trip: Duration,
     /// The deadline for sending the next message, or `None` if no message is scheduled.
     send_at: Option<Instant>,
-    /// The deadline for the peer's reply if a client of this node is waiting for that reply, or `None` otherwise.
+    /// The deadline for the peer's reply. It is set only if a client of this node is waiting for that reply.
     reply_deadline: Option<Instant>,
     /// When this node last scheduled a request to the peer or received a request from the peer.
     last_request_at: Option<Instant>,
@@ -124,9 +127,11 @@ impl Link {
         );
     }
 
-    /// Schedules a message that must be answered within `budget`. Each of the two nodes may wait for half of the
-    /// budget, in order to batch more data. If the link has carried no recent requests, waiting would gain nothing, so
-    /// the message is sent immediately.
+    /// Schedules a request to the peer. `budget` is the total delay that batching may add. This node may use half of
+    /// the budget to delay the request, and the peer may use the rest to delay the reply.
+    ///
+    /// If the link has carried no recent requests, there is probably nothing to batch, so the request is sent
+    /// immediately.
     pub fn request_within(&mut self, budget: Duration, now: Instant) {
         let is_busy = self.last_request_at.is_some_and(|at| now - at < 4 * budget);
         self.last_request_at = Some(now);
@@ -197,13 +202,13 @@ impl Link {
         Some(reply_deadline.saturating_duration_since(now))
     }
 
-    /// Cancels the scheduled message, since there is nothing to send.
+    /// Cancels the scheduled message. Call this if there turns out to be nothing to send.
     pub fn cancel_send(&mut self) {
         (self.send_at, self.reply_deadline) = (None, None);
     }
 
-    /// Starts or stops the retransmission timer for committed offsets. If `made_progress` is true, the timer's backoff
-    /// is reset.
+    /// Starts or stops the retransmission timer for committed offsets. `made_progress` says whether the peer has just
+    /// acknowledged an offset. If so, the timer's backoff is reset.
     pub fn update_offsets_retry(&mut self, made_progress: bool, now: Instant) {
         let has_unacked = self.unacked_offsets.values().any(Option::is_some);
         self.offsets_retry
@@ -231,12 +236,13 @@ impl Link {
             .is_some_and(|(_, sent_at)| now - *sent_at > SUSPECT_AFTER + 2 * self.round_trip)
     }
 
-    /// Returns when the last acknowledgement arrived. If none has arrived, returns when the link was created or reset.
+    /// Returns the time of the last acknowledgement. If there has been none, returns the time at which the link was
+    /// created or reset.
     pub fn acked_at(&self) -> Instant {
         self.acked_at
     }
 
-    /// Returns when the peer began to count as dead, or `None` if it counts as alive.
+    /// If the peer is considered dead, returns the time at which it timed out.
     pub fn dead_since(&self, now: Instant) -> Option<Instant> {
         let dead_at = self.acked_at + DEAD_AFTER + 2 * self.round_trip;
         (dead_at < now).then_some(dead_at)
@@ -247,7 +253,7 @@ impl Link {
         self.round_trip
     }
 
-    /// Returns when this node first heard from the peer's current incarnation.
+    /// Returns the time at which this node first heard from the peer's current incarnation.
     pub fn first_heard_at(&self) -> Instant {
         self.first_heard_at
     }

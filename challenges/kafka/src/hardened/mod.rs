@@ -1,15 +1,15 @@
 //! The hardened (fault-tolerant) solution. Keys are grouped into *shards*. Each shard has a leader and a set of
-//! *in-sync replicas*. A message is committed only after all of these replicas have stored it. Maelstrom's lin-kv
-//! service stores the current leader and replicas of each shard.
+//! *in-sync replicas*. A client's message is committed only after all of these replicas have stored it. Maelstrom's
+//! lin-kv service stores the current leader and replicas of each shard.
 //!
 //! A node's logic is in its *broker*, a state machine without I/O. The `Kafka` type in this file connects the broker to
 //! timers, the network and lin-kv.
 //!
-//! The diagram shows the path of a client's `send` request. A *batch* is a message between brokers, and a *journal*
-//! holds the entries of a shard.
+//! The diagram shows the path of a client's `send` request. Brokers communicate by sending each other *batches*. A
+//! *journal* is the replicated log of a shard.
 //!
 //! ```text
-//! Kafka ── requests ──▶ broker ── batch ──▶ the leader's broker ── journal ──▶ batch ──▶ all brokers
+//! client ── send ──▶ any broker ── batch ──▶ leader (appends to the journal) ── batches ──▶ all brokers
 //! ```
 //!
 //! The modules, in reading order:
@@ -46,7 +46,8 @@ use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
 
-/// How long a `send` request waits for a reachable leader. After that, the request fails with a definite error.
+/// How long a `send` request waits for the key's leader to become reachable. After that, the request fails with a
+/// definite error.
 const LEADER_WAIT_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// How long a `send` request waits for its message to be committed. After that, the node reports the outcome as
@@ -54,7 +55,8 @@ const LEADER_WAIT_TIMEOUT: Duration = Duration::from_millis(900);
 const SEND_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// How long a newly started node waits before it sends anything. The other nodes may still be starting, and Maelstrom
-/// aborts a run if a message is sent to a node that is not running yet. The wait ends early if a request arrives.
+/// aborts a run if a message is sent to a node that is not running yet. The wait ends early if this node receives a
+/// request.
 const STARTUP_DELAY: Duration = Duration::from_millis(100);
 
 /// How long a node waits before it retries a failed registration. On every start, a node registers in lin-kv to get a
@@ -106,7 +108,7 @@ enum Message<'a> {
     Batch(&'a Batch),
 }
 
-/// A node of the cluster: a broker with timers, a network and lin-kv.
+/// A node of the cluster. It performs the I/O for its broker.
 pub struct Kafka {
     broker: RefCell<Broker>,
     /// Whether this incarnation has been registered and the broker has started. Until then, the node sends nothing to
@@ -114,7 +116,7 @@ pub struct Kafka {
     is_started: Cell<bool>,
     /// Notified when the broker has started.
     start_signal: Notify,
-    /// Notified when a message arrives before the broker has started.
+    /// Notified if a request arrives during startup. This ends the startup delay early.
     first_message_signal: Notify,
     /// Notified when the timer task must wake up earlier than `timer_deadline`.
     timer_changed: Notify,
@@ -133,7 +135,7 @@ impl Kafka {
         let mut broker = Broker::new(own_index, nodes.len(), settings.for_nodes(nodes.len()));
         let is_single_node = nodes.len() == 1;
         if is_single_node {
-            // A single node skips the registration, and always runs as incarnation 1.
+            // In a one-node cluster, the node skips the registration and always runs as incarnation 1.
             broker.start(1, Instant::now());
         }
         Self {
@@ -160,8 +162,8 @@ impl Kafka {
             let offset = result.map_err(|_| Error::crash("the request was dropped"))?;
             return Ok(Reply::SendOk { offset });
         }
-        // No offset has arrived in time. If the request has not been passed to the leader yet, cancel (withdraw) it.
-        // Otherwise it may still be committed, so keep waiting.
+        // No offset has arrived in time. If the request has not been passed to the leader yet, withdraw it. Otherwise
+        // it may still be committed, so keep waiting.
         if self.broker.borrow_mut().withdraw(ticket) {
             let text = "the key's leader cannot be reached; nothing was stored";
             return Err(Error::temporarily_unavailable(text));
@@ -176,7 +178,7 @@ impl Kafka {
     fn flush_output(&self, cx: &Context) {
         let mut broker = self.broker.borrow_mut();
         for (node, mut batch) in broker.take_due_batches(Instant::now()) {
-            // The field `word` is a label, which the Eddy test harness shows when it visualizes the message.
+            // If the test harness is visualizing this run, it labels the batch with the text in the field `word`.
             batch.word = cx.is_watched().then(|| batch.describe());
             cx.send(&cx.nodes()[node], &Message::Batch(&batch));
         }
@@ -267,7 +269,7 @@ impl Kafka {
 
 impl Node for Kafka {
     type Request = Request;
-    /// A batch from another broker gets no reply (`None`), because its acknowledgement is piggybacked on the next batch
+    /// A batch from another broker gets no reply (`None`), because the acknowledgement is piggybacked on the next batch
     /// in the other direction.
     type Reply = Option<Reply>;
 
@@ -307,7 +309,8 @@ impl Node for Kafka {
 }
 
 /// Returns whether all numbers in a message were parsed exactly. An integer that does not fit in 64 bits is parsed as a
-/// float, and may lose digits. Any float of magnitude 2⁶³ or more could be such an integer, so it counts as inexact.
+/// float, and may lose digits. Any float of magnitude 2⁶³ or more could have come from such an integer, so it counts as
+/// inexact.
 fn has_only_exact_numbers(msg: &Value) -> bool {
     const MIN_INEXACT_MAGNITUDE: f64 = (1_u64 << 63) as f64;
     match msg {

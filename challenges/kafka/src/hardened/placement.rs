@@ -1,8 +1,8 @@
 //! Assigns keys to shards, and shards to nodes. Every node computes the same assignment without communication.
 //!
 //! A key belongs to the shard with the highest `hash(key, shard)`. This is rendezvous hashing (Thaler and Ravishankar,
-//! 1998). If a shard were added, it would take an equal share of keys from each existing shard, and no other key would
-//! move. In contrast, `hash(key) mod shard_count` would move most keys.
+//! 1998). If a shard were added, it would take over about the same number of keys from each existing shard, and no
+//! other key would move. In contrast, `hash(key) mod shard_count` would move most keys.
 //!
 //! There are as many shards as nodes, and node *n* is the initial leader of shard *n*.
 
@@ -34,8 +34,9 @@ pub fn preferred_nodes(shard: usize, node_count: usize) -> impl Iterator<Item = 
     (0..node_count).map(move |distance| (shard + distance) % node_count)
 }
 
-/// Hashes a shard and a key with [`stable_hash`] (FNV-1a), then mixes the bits with the splitmix64 finalizer. Mixing is
-/// needed because comparisons depend mostly on the high bits, and FNV-1a barely varies those bits for short inputs.
+/// Hashes a shard and a key with [`stable_hash`] (FNV-1a), then mixes the bits with the splitmix64 finalizer. The
+/// mixing is needed because the high bits decide which hash is highest. For short inputs, the high bits of FNV-1a
+/// barely vary.
 fn hash(key: &str, shard: usize) -> u64 {
     let shard = (shard as u64).to_le_bytes();
     let hash = stable_hash(&[&shard, key.as_bytes()].concat());

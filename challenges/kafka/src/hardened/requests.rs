@@ -1,9 +1,9 @@
-//! Tracks the unanswered `send` requests of this node's clients. Requests are tracked per *shard*, which is a group of
-//! keys with one leader.
+//! Tracks the `send` requests that this node has received from clients but not yet answered. Requests are tracked per
+//! *shard*. A shard is a group of keys that have the same leader.
 //!
 //! A request is *held* until the shard's leader is reachable. The request then gets a sequence number and is *in
 //! flight*, which means that the leader may have stored it. A held request can be withdrawn, in which case it
-//! definitely has no effect. A request in flight is retried until it is committed.
+//! definitely has no effect. A request in flight cannot be withdrawn, and is retried until it is committed.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -18,7 +18,7 @@ use crate::hardened::wire::ForwardedRequests;
 /// A client's `send` request, which appends a message to a log. The result is the message's offset in that log.
 #[derive(Debug)]
 pub struct Request {
-    /// The ID with which the request can be withdrawn.
+    /// The ID that `Requests::withdraw` uses to find this request.
     ticket: u64,
     /// The key that identifies the log.
     pub key: Rc<str>,
@@ -100,13 +100,13 @@ impl Requests {
         (!forwarded_requests.requests.is_empty()).then_some(forwarded_requests)
     }
 
-    /// Marks all requests as unsent. Called when the leader changes.
+    /// Marks all requests in flight as unsent, so that they are sent again. Call this when the leader changes.
     pub fn rewind(&mut self) {
         self.sent_count = 0;
         self.retry = RetryTimer::default();
     }
 
-    /// If the retransmission timer has fired, marks all requests as unsent and returns true.
+    /// If the retransmission timer has fired, marks all requests in flight as unsent and returns `true`.
     pub fn rewind_if_overdue(&mut self, now: Instant) -> bool {
         let is_overdue = self.retry.take_fired(now);
         if is_overdue {

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The delay before the first retry. A peer may hold back an acknowledgement to batch it, so this delay must be longer
-/// than the maximum batching delay.
+/// The backoff before the first retry. A peer may delay acknowledgements in order to batch them, so this value must
+/// exceed the longest such delay.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The cap on the exponential backoff. The timer waits for the backoff plus two round trips.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// A retransmission timer with exponential backoff. Each separately acknowledged stream of data has its own timer.
-/// Progress on one stream therefore does not postpone the retries of another stream.
+/// A retransmission timer with exponential backoff. Each stream of data has its own timer, so that an acknowledgement
+/// for one stream does not postpone the retries of another.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RetryTimer {
     fires_at: Option<Instant>,
@@ -21,8 +21,8 @@ pub struct RetryTimer {
 }
 
 impl RetryTimer {
-    /// Starts or stops the timer. The timer runs only while some data is unacknowledged (`has_unacked`). If
-    /// `made_progress` is true, the backoff is reset.
+    /// Starts or stops the timer. The timer runs only while some data is unacknowledged (`has_unacked`).
+    /// `made_progress` means that more data has been acknowledged, which resets the backoff.
     pub fn update(
         &mut self,
         has_unacked: bool,

@@ -5,14 +5,15 @@ use std::time::Duration;
 /// The replication factor and the batching delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The number of nodes that store a message before it is acknowledged. It must be at least 1. The remaining nodes
-    /// receive the message asynchronously, so that they can serve polls.
+    /// The desired number of in-sync replicas, which must be at least 1. An *in-sync replica* is a node that must store
+    /// each message before the message is acknowledged. The other nodes receive the message later, so that they can
+    /// serve polls too.
     ///
     /// If `replicas` is 1, only the leader stores a message before the acknowledgement. Killing the leader can then
     /// lose the message.
     pub replicas: usize,
-    /// The maximum delay that batching may add to a client's `send` request. This budget covers the whole round trip to
-    /// the leader.
+    /// The maximum delay that batching may add to a client's `send` request. The request and its reply share this
+    /// budget on their way to and from the leader.
     pub budget: Duration,
 }
 
@@ -34,9 +35,11 @@ impl Settings {
         }
     }
 
-    /// Returns the minimum number of in-sync replicas, including the leader, that are needed to commit a message.
-    /// Unlike a majority quorum, this number does not grow with the cluster. It is normally 2, so that a message
-    /// survives the failure of one node. If `replicas` is 1, the result is 1.
+    /// Returns the minimum number of in-sync replicas, including the leader. Failures can leave fewer than `replicas`
+    /// nodes in sync, and the leader stops committing messages if their number falls below this minimum.
+    ///
+    /// The minimum is 2, so that a message survives the failure of one node. Unlike a majority quorum, it does not grow
+    /// with the cluster. As an exception, the minimum is 1 if `replicas` is 1.
     pub(crate) fn quorum(&self) -> usize {
         self.replicas.min(2)
     }

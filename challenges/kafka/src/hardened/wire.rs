@@ -1,11 +1,12 @@
 //! Defines `Batch`, the only type of message that brokers (nodes) send to each other.
 //!
 //! Keys are grouped into *shards*, and the entries of a shard form its *journal*. A shard's *leadership record* names
-//! its leader and in-sync replicas. Each change of leader starts a new *epoch*.
+//! its leader and in-sync replicas. Each change to the record increments its *version*, and each change of leader also
+//! starts a new *epoch*.
 //!
 //! A message may be lost, duplicated or reordered. To tolerate this, entries and requests are numbered, and
-//! acknowledgements are cumulative. When a broker receives a consumer's committed offset, it keeps the highest offset
-//! that it has seen.
+//! acknowledgements are cumulative. A broker keeps only the highest committed consumer offset for each key, so those
+//! offsets can arrive in any order.
 //!
 //! A message describes the sender's state at the time of sending. The receiver never assumes that this state is still
 //! current.
@@ -39,22 +40,22 @@ pub struct Batch {
     /// How soon the receiver should reply, in microseconds. It is set only if a client is waiting for the outcome.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reply_within_us: Option<u64>,
-    /// Leadership records that the receiver may not know.
+    /// Leadership records that the receiver might not have yet.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub leaderships: ByShard<Leadership>,
-    /// Journal entries to append, for shards that the sender leads.
+    /// Journal entries from the shards that the sender leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub appended: ByShard<AppendEntries>,
     /// Acknowledgements for shards that the receiver leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub acks: ByShard<Ack>,
-    /// Requests for shards that the receiver leads.
+    /// Forwarded client requests. The receiver is the leader of their shards.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub forwarded: ByShard<ForwardedRequests>,
     /// Consumers' committed offsets, by key.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub offsets: BTreeMap<Rc<str>, u64>,
-    /// A short label that describes the message in the visualizations of Eddy, the test harness.
+    /// A short label for this message. Eddy, the test harness, shows the label in its visualizations.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub word: Option<String>,
 }
@@ -87,7 +88,7 @@ impl Batch {
 /// Journal entries that a leader sends to a follower, along with the number of committed entries.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct AppendEntries {
-    /// The version of the leadership record that the leader had at the time of sending.
+    /// The version of the sender's leadership record.
     pub version: u64,
     /// The epoch of that record.
     pub epoch: u64,
@@ -121,7 +122,7 @@ pub struct Ack {
     pub version: u64,
     /// The epoch of the acknowledged journal.
     pub epoch: u64,
-    /// The number of the leader's entries that the follower has replicated.
+    /// How many of the leader's entries the follower has stored.
     pub position: usize,
     /// The number of committed entries, as far as the follower knows.
     pub committed: usize,

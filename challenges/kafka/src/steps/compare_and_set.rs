@@ -1,6 +1,7 @@
 //! Step 3: append with compare-and-set, so that every message gets its own offset.
 //!
-//! A `send` request costs at least four network messages, and a `poll` request costs two for each log that it reads.
+//! The logs are stored in lin-kv. A `send` needs at least two round trips to lin-kv, one to read the log and one for
+//! the compare-and-set. A `poll` needs one round trip per log.
 
 use glomers::prelude::*;
 

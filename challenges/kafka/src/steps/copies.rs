@@ -1,11 +1,12 @@
-//! A step beyond the challenge: the leader replicates each message to all nodes before acknowledging the send.
+//! An extra step, which the challenge does not require: the leader replicates each message to all nodes before
+//! acknowledging the send.
 //!
 //! As in step 4, each key has a leader that assigns its offsets. A restarted leader recovers its logs from the
-//! replicas, but no send succeeds while a node is down.
+//! replicas, but no send succeeds while any node is down.
 //!
-//! This step is safe under two conditions. First, at most one node crashes at a time. Second, nothing that a node sent
-//! before a crash arrives after that node has restarted. The hardened solution detects such late arrivals by counting
-//! each node's restarts.
+//! This step is safe under two conditions. First, at most one node crashes at a time. Second, if a node crashes, none
+//! of its earlier messages arrives after its restart. The full solution in module `hardened` counts each node's
+//! restarts, so it can detect such late messages.
 
 use std::collections::BTreeMap;
 
@@ -16,10 +17,10 @@ use crate::steps::leader::{Leader, leader};
 use crate::steps::logs::{Key, Logs, MessagesByKey, Offsets};
 use crate::steps::node::{Request, Step};
 
-/// Forwards requests to the leader of each key, which replicates synchronously.
+/// Forwards each request to the key's leader. The leader replicates messages synchronously.
 #[derive(Default)]
 pub struct Copies {
-    /// Held while a message is replicated, so that all replicas have the same order.
+    /// The leader holds this lock while it replicates a message, so that all replicas store messages in the same order.
     append_lock: Mutex<()>,
     /// Set once this node has recovered its logs from the other replicas.
     recovered: OnceCell<()>,
@@ -76,7 +77,7 @@ async fn replicate(node: &NodeId, key: &Key, msg: &Value, logs: &Logs, cx: &Cont
     Ok(())
 }
 
-/// A replica's reply to `Request::Copy`, with the length of its log.
+/// A replica's reply to `Request::Copy`. It reports the length of the replica's log.
 #[derive(Deserialize)]
 struct CopyOk {
     length: u64,

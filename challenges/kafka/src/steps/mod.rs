@@ -8,6 +8,6 @@ pub mod memory;
 pub mod node;
 pub mod read_write;
 
-// The former path of the `hardened` module, kept for backward compatibility.
+// The `hardened` module used to be `steps::in_sync`. This alias keeps the old path working.
 #[doc(hidden)]
 pub use crate::hardened as in_sync;

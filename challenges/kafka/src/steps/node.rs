@@ -44,7 +44,7 @@ pub enum Request {
         from: u64,
         msgs: Vec<Value>,
     },
-    /// Asks for all logs of a node.
+    /// Asks a node for all its logs.
     Logs,
 }
 
@@ -76,8 +76,8 @@ pub enum Reply {
 pub struct StepNode<S> {
     step: S,
     logs: Logs,
-    /// The offsets that consumers have committed at this node. The steps do not replicate them, so a consumer that
-    /// moves to another node starts over.
+    /// The offsets that consumers have committed at this node. No step replicates these offsets, so a consumer that
+    /// switches to another node starts over.
     committed: RefCell<Offsets>,
 }
 
@@ -119,7 +119,7 @@ impl<S: Step> Node for StepNode<S> {
             },
             Request::Poll { offsets } => {
                 let mut msgs = step.poll(offsets, logs, cx).await?;
-                // Omit empty lists, because Maelstrom's checker crashes if all polls of a key return an empty list.
+                // Omit empty lists. Maelstrom's checker crashes if every poll of some key returns an empty list.
                 msgs.retain(|_, messages| !messages.is_empty());
                 Reply::PollOk { msgs }
             }

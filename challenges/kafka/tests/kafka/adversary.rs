@@ -1,5 +1,5 @@
-//! Runs the kafka strategies against the *adversary*, a nemesis that watches the traffic and attacks the current
-//! leader. Each strategy (a `Variant`) is either a step of the lesson or a finished solution.
+//! Runs several implementations of the Kafka-style log against the *adversary*, a nemesis that watches the traffic and
+//! attacks the current leader. Each implementation is called a *strategy*, and is selected by a `Variant`.
 
 use eddy_bench::check::log::ErrorType;
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
@@ -11,7 +11,7 @@ use crate::analysis;
 use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_anomaly};
 
 /// Returns a swarm, which is a generator of random test configurations. The request rate is low, which keeps the runs
-/// cheap. This swarm excludes kills, because the nodes do not persist their state.
+/// cheap. The configurations never kill nodes, because the nodes do not persist their state.
 fn swarm() -> Swarm {
     crate::swarm::swarm().rate(20.0..=60.0)
 }
@@ -30,8 +30,8 @@ fn is_vacuous(run: &Run) -> bool {
     errors.keys().eq([&ErrorType::EmptyTransactionGraph])
 }
 
-/// Asserts that a strategy survives the adversary. `traffic` says whether its nodes send messages to each other.
-/// Message duplication is disabled, because these strategies would append a duplicated message twice.
+/// Asserts that a strategy survives the adversary. `traffic` says whether the strategy's nodes send messages to each
+/// other. The network duplicates no messages, because the tested strategies would append a duplicated message twice.
 fn assert_strategy_survives(strategy: Variant, traffic: Traffic) {
     let swarm = swarm()
         .time_limit(secs(10), secs(3))
@@ -41,7 +41,8 @@ fn assert_strategy_survives(strategy: Variant, traffic: Traffic) {
     });
 }
 
-/// In each run, `crate::swarm::run` kills one node at a random time. The adversary itself kills no nodes.
+/// The in-sync strategy replicates its logs, so it tolerates one killed node. `crate::swarm::run` runs that strategy
+/// and kills one node at a random time. The adversary itself kills no nodes.
 #[test]
 fn in_sync_strategy_survives_adversary_and_one_kill() {
     assert_survives_unless_vacuous(
@@ -73,7 +74,8 @@ fn compare_and_set_strategy_survives_adversary() {
     assert_strategy_survives(Variant::CompareAndSet, Traffic::NoneBetweenNodes);
 }
 
-/// This test lets the adversary kill nodes, because partitions alone expose no bug in any of the strategies.
+/// The `Leader` strategy loses a log when that log's leader is killed. This test therefore lets the adversary kill
+/// nodes. Partitions alone expose no bug in any strategy.
 #[test]
 fn adversary_finds_data_loss_in_leader_strategy() {
     assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |config| {

@@ -11,14 +11,14 @@ use kafka::{Kafka, Settings};
 
 use crate::analysis;
 
-/// One client sends a message, and another client polls once. The poll may miss the message, so the test ignores two of
-/// the checker's errors: `Unseen` (a message was never polled) and `EmptyTransactionGraph` (there was nothing to
-/// check).
+/// One client sends a message, and another client polls once. In some schedules, the poll correctly returns nothing.
+/// The test therefore ignores two of the checker's errors: `Unseen` (no poll returned the message) and
+/// `EmptyTransactionGraph` (the checker found no dependencies between operations).
 #[test]
 fn logs_stay_consistent_under_every_schedule() {
     let scope = Scope::new();
-    // The scope limits which schedules are explored. Long test runs, such as `make sim`, also allow one timeout per
-    // schedule.
+    // The scope limits which schedules are explored. By default, it allows no timeouts. Long test runs, such as
+    // `make sim`, allow one timeout per schedule.
     let scope = scope.in_long_runs(|scope| scope.timeouts(1));
     let exploration = explore(&scope, |schedule| {
         // `budget` is the maximum delay that batching may add, so zero disables batching.

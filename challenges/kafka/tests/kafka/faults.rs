@@ -1,6 +1,6 @@
 //! Tests the Kafka-style log under faults. Acknowledged messages must stay in their logs, in order and without
-//! duplicates. A send that fails with a definite error is called *refused*, and must have no effect. After the faults
-//! have ended, all sends must succeed again.
+//! duplicates. A send is *refused* if it fails with a definite error. A refused send must have no effect. After the
+//! faults have ended, all sends must succeed again.
 
 use std::time::Duration;
 
@@ -33,6 +33,7 @@ fn run_and_check_for(time_limit: Duration, nodes: usize, rate: f64, simulation: 
         .fault_free_tail(secs(6));
     let run = simulation.run(load);
     run.assert_valid();
+    // A paused node cannot reply promptly.
     if run.pauses() == 0 {
         assert_refusals_are_prompt(&run);
     }
@@ -164,8 +165,8 @@ fn packet_loss_duplication_and_reordering_are_tolerated() {
     });
 }
 
-/// First `n2` is paused, and then `n0`. `n1` suspects that both have failed, and takes over as leader. It is then
-/// killed before any other node is back in sync with it. Acknowledged messages must survive, because `n0` and `n2`
+/// The test pauses `n2` and then `n0`. Node `n1` suspects that both have failed, and takes over as leader. The test
+/// then kills `n1` before any other node is back in sync. Acknowledged messages must survive, because `n0` and `n2`
 /// still store every committed entry.
 #[test]
 fn leader_crash_during_takeover_loses_no_acks() {
@@ -184,7 +185,8 @@ fn leader_crash_during_takeover_loses_no_acks() {
 /// Time from the start of one wave of faults to the next.
 const WAVE_PERIOD: Duration = secs(10);
 
-/// Faults happen only during this initial part of each wave. The rest of the wave gives a killed node time to catch up.
+/// The length of the first part of each wave, in which the faults happen. The rest of the wave gives a killed node time
+/// to catch up.
 const FAULT_WINDOW: Duration = secs(6);
 
 /// Adds three waves of faults. Each wave has one kill, two partitions and one pause, all at random times.
@@ -206,9 +208,9 @@ fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
     })
 }
 
-/// Checks the guarantee in DESIGN.md: no acknowledged message is lost as long as only one node is killed at a time,
-/// whatever other faults occur. Here, about four quiet seconds between waves let each killed node recover before the
-/// next kill.
+/// DESIGN.md guarantees that acknowledged messages survive any combination of faults, provided that nodes are killed
+/// one at a time. This test leaves about four seconds between waves, so that each killed node recovers before the next
+/// kill.
 #[test]
 fn combined_faults_cause_no_loss_or_duplicates() {
     for nodes in [3, 5] {
@@ -228,7 +230,7 @@ fn combined_faults_cause_no_loss_or_duplicates() {
 }
 
 /// All in-sync replicas are killed at once. Acknowledged messages are lost, which DESIGN.md permits in this case. The
-/// restarted nodes must refuse all sends, so that no offset is reused.
+/// restarted nodes no longer know which offsets are taken, so they must refuse all sends.
 #[test]
 fn full_cluster_crash_does_not_reuse_offsets() {
     for nodes in [2, 3] {
@@ -249,8 +251,8 @@ fn full_cluster_crash_does_not_reuse_offsets() {
     }
 }
 
-/// Asserts that the checker reported no errors other than lost messages. In particular, no offset was reused. Also
-/// asserts that each refusal took at most a second.
+/// Asserts that every error from the checker is about a lost message. In particular, no offset was reused. Also asserts
+/// that each refusal took at most a second.
 fn assert_only_loss_errors(run: &Run) {
     assert!(run.failure().is_none());
     let errors: Vec<_> = analysis(run).errors().keys().collect();
@@ -264,7 +266,8 @@ fn assert_only_loss_errors(run: &Run) {
     assert_refusals_are_prompt(run);
 }
 
-/// If each key has only one replica, a partition blocks only the sends whose key is stored on the other side.
+/// Each key has only one replica. During a partition, a node can still complete sends for the keys that are stored on
+/// its own side.
 #[test]
 fn single_replica_serves_both_halves_of_a_partition() {
     for_each_seed(|seed| {
@@ -283,8 +286,8 @@ fn single_replica_serves_both_halves_of_a_partition() {
     });
 }
 
-/// If each key has only one replica, killing a node loses the messages that the node stored. The node's keys stay
-/// unavailable after it restarts, so that no offset is reused.
+/// Each key has only one replica, so a killed node's messages are lost. After its restart, the node no longer knows
+/// which offsets are taken, so its keys must stay unavailable.
 #[test]
 fn single_replica_crash_does_not_reuse_offsets() {
     for_each_seed(|seed| {

@@ -70,7 +70,7 @@ fn requests(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
 #[derive(Debug, Default)]
 struct Outcomes {
     ok: usize,
-    /// Operations that failed with a definite error, and so had no effect.
+    /// The number of operations that failed with a definite error, and so had no effect.
     refused: usize,
     unknown: usize,
 }
@@ -100,7 +100,7 @@ fn node_of(operation: &Operation, node_count: usize) -> usize {
     }
 }
 
-/// Asserts that every request that was sent to one of `target_nodes` in the time range `from..to` succeeded.
+/// Asserts that all requests to `target_nodes` succeeded. Checks only requests that began in the time range `from..to`.
 fn assert_all_ok(
     run: &Run,
     node_count: usize,
@@ -121,7 +121,7 @@ fn assert_all_ok(
     assert!(count > 50, "only {count} operations began in {window:?}");
 }
 
-/// Asserts that every refused `send` (one that failed with a definite error) completed within a second.
+/// Asserts that every refused `send` completed within a second. A request is refused if it fails with a definite error.
 fn assert_refusals_are_prompt(run: &Run) {
     for (invocation, completion) in requests(run) {
         if completion.kind == Kind::Fail && completion.f == "send" {

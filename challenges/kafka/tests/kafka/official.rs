@@ -50,7 +50,7 @@ fn two_nodes_meet_message_and_latency_targets() {
     });
 }
 
-/// Challenges 5b and 5c without waiting for a follower. A `send` is acknowledged once the leader has stored its record.
+/// Challenges 5b and 5c with a replication factor of 1. A `send` is acknowledged once the leader has stored its record.
 #[test]
 fn single_replica_meets_lower_message_target() {
     for_each_seed(|seed| {
@@ -84,7 +84,7 @@ fn send_without_concurrent_requests_does_not_wait() {
     });
 }
 
-/// A node that replies slowly is not suspected of having failed, so no request is refused.
+/// The nodes must not mistake a slow peer for a failed one, because they would then refuse requests.
 #[test]
 fn all_requests_succeed_on_slow_links() {
     for_seeds(3, |seed| {

@@ -21,11 +21,13 @@ fn valid_options_are_accepted() {
 #[test]
 fn invalid_option_is_reported_with_exit_code_2() {
     for args in [
+        // The name of this option is misspelled.
         &["--replica", "1"][..],
         &["--replicas", "0"],
         &["--replicas", "-1"],
         &["--replicas"],
         &["--budget-ms", "x"],
+        // The maximum is 500.
         &["--budget-ms", "501"],
     ] {
         let output = run_kafka(args);

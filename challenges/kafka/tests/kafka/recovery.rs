@@ -1,4 +1,4 @@
-//! Tests recovery from outages. `DESIGN.md` documents the time bounds.
+//! Tests recovery from outages. `DESIGN.md` states how long recovery may take.
 
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, ms, secs};

@@ -54,15 +54,15 @@ fn offsets_committed_during_a_partition_reach_every_node() {
         .filter(|body| body["type"] == "list_committed_offsets_ok")
         .map(|body| body["offsets"].clone())
         .collect();
-    assert!(run.net().dropped > 0, "the partition never cut anything");
+    assert!(run.net().dropped > 0, "the partition dropped no messages");
     assert_eq!(listed_offsets[..3], vec![json!({"a": 5, "b": 1}); 3]);
 }
 
 #[test]
 fn random_faults_cause_no_anomalies() {
-    // A swarm generates a random test configuration from each seed: a cluster, a load and a set of faults. Each run
-    // here lasts 12 s, and the last 4 s are free of faults. The test tries three seeds, and injects neither
-    // kills nor duplicate messages.
+    // A `Swarm` generates a random test configuration from each seed: a cluster, a load and a set of faults. Each run
+    // lasts 12 s, and the last 4 s are free of faults. This test tries three seeds. It never kills nodes or duplicates
+    // messages.
     let swarm = Swarm::of(workload::Kafka)
         .nodes(2..=5)
         .rate(50.0..=200.0)

@@ -74,7 +74,7 @@ fn later_strategies_are_valid_on_two_nodes_and_use_few_messages() {
     }
 }
 
-/// A poll must not return an empty list for a key, because Maelstrom's checker crashes if all polls of that key do so.
+/// Maelstrom's checker crashes if every poll of a key returns an empty list. A poll must therefore omit such a key.
 #[test]
 fn poll_omits_keys_without_messages() {
     let poll = r#"{"at": 1, "do": "request", "node": "n0", "body": {"type": "poll", "offsets": {"a": 0}}}"#;
@@ -113,8 +113,8 @@ fn run_with_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
     run
 }
 
-/// Returns how many sends were acknowledged between 3.5 s and 6 s. The run must have a downtime of 4 s, so that this
-/// window starts 1.5 s after the kill and ends at the restart.
+/// Returns how many sends were acknowledged between 3.5 s and 6 s. `run` must come from `run_with_kill` with a 4-second
+/// downtime, so that the node is down from 2 s to 6 s.
 fn sends_acked_during_outage(run: &Run) -> usize {
     let completions = requests(run).map(|(_, completion)| completion);
     let sends =
@@ -125,7 +125,8 @@ fn sends_acked_during_outage(run: &Run) -> usize {
         .count()
 }
 
-/// The killed node restarts almost immediately, so that clients keep using the logs that it leads.
+/// The `Leader` strategy keeps each log in the memory of one node. A kill erases that node's logs. The node restarts
+/// after only 100 ms, so that clients go on to use the empty logs.
 #[test]
 fn leader_strategy_loses_logs_when_a_node_is_killed() {
     for_seeds(1, |seed| {

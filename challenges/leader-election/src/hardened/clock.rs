@@ -30,7 +30,7 @@ impl Clock {
     /// again.
     pub async fn sleep_until(&self, deadline: Duration) {
         let deadline = deadline.min(self.now() + Duration::from_secs(3600));
-        // Round up, so that the clock has reached `deadline` when the sleep ends.
+        // Add 1 µs to make up for rounding, so that the clock has reached `deadline` when the sleep ends.
         let real_time = deadline.div_f64(self.rate) + Duration::from_micros(1);
         sleep_until(self.start + real_time).await;
     }

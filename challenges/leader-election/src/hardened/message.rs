@@ -12,8 +12,8 @@ pub struct Envelope {
     /// The packet.
     #[serde(flatten)]
     pub packet: Packet,
-    /// Piggybacked data for [`Admission`](raft::Admission). That protocol decides when a node with an empty disk may
-    /// vote. Such a node may have forgotten an earlier vote.
+    /// Piggybacked data for the [`Admission`](raft::Admission) protocol. A node with an empty disk may have forgotten
+    /// an earlier vote, so the protocol decides when such a node can safely vote again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admission: Option<Note>,
 }
@@ -61,6 +61,6 @@ pub enum Message {
         /// The send time of the acknowledged renewal, echoed unchanged.
         sent_at_micros: u64,
     },
-    /// Rejects a request because its term is stale.
+    /// Rejects a request that has a stale term.
     Refused,
 }

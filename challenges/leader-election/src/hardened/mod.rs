@@ -5,8 +5,9 @@
 //! expires, a majority of the nodes refuses to vote for another node. The only assumption is that the rates of the
 //! nodes' monotonic clocks differ by at most 1% ([`CLOCK_RATE_ERROR`]). Wall clocks are not used.
 //!
-//! [`Elector`] implements the algorithm. [`Lease`] is the node that runs it. The node sends the elector's messages, and
-//! persists the term and the vote in the `raft` crate's write-ahead log.
+//! [`Elector`] implements the algorithm. A node wraps the elector, sends the elector's messages, and persists the term
+//! and the vote in the `raft` crate's write-ahead log. The node type is named [`Lease`], after the command-line option
+//! `--strategy lease`.
 
 pub(crate) mod clock;
 mod elector;
@@ -30,7 +31,7 @@ use message::{Envelope, Packet};
 /// this size after about a thousand elections.
 const MAX_LOG_BYTES: u64 = 64 * 1024;
 
-/// The node for `--strategy lease`. It takes part in lease-based leader election.
+/// A node that takes part in lease-based leader election (`--strategy lease`).
 pub struct Lease {
     elector: RefCell<Elector>,
     /// A filter on the elector's messages. A node with an empty disk may have forgotten an earlier vote, so the filter
@@ -81,7 +82,8 @@ impl Lease {
         let term_and_vote = (term, persistent.voted_for.map(NodeId::from));
         let seed = cx.rng().random();
         let elector = Elector::new(id, cx.nodes(), timing, seed, term_and_vote, clock.now());
-        // The write-ahead log stores one admission state per Raft group. This node uses only group 0.
+        // The write-ahead log can store the state of several admission filters, one per Raft group. This node has only
+        // one filter, which is stored as group 0.
         let admission = elector.admission(wal.admission_state(0).cloned(), seed);
         Ok(Self {
             admission: RefCell::new(admission),
@@ -187,7 +189,7 @@ impl Lease {
 
 /// An [`Output`] whose messages have passed through the [`Admission`] filter.
 struct FilteredOutput {
-    /// The term and the candidate that the node voted for, if they must be written to disk.
+    /// The term and this node's vote in that term, or `None` if nothing needs to be written to disk.
     vote: Option<(Term, Option<NodeId>)>,
     messages: Vec<Outbound<Packet>>,
 }

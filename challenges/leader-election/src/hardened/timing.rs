@@ -14,7 +14,7 @@ pub struct Timing {
     /// How long a lease lasts, measured on the leader's clock. The lease starts when the leader sends a renewal, and is
     /// valid once a majority has acknowledged that renewal.
     pub lease: Duration,
-    /// How long a voter's promise lasts on the voter's clock. After receiving a renewal, the voter promises not to vote
+    /// How long a promise lasts, measured on the voter's clock. A voter that receives a renewal promises not to vote
     /// for another node. The promise is 1% ([`CLOCK_RATE_ERROR`]) longer than the lease.
     pub promise: Duration,
     /// The interval between renewals. A shorter interval costs more messages, and a longer one leaves less
@@ -23,8 +23,8 @@ pub struct Timing {
     /// How long the leader waits for a majority to acknowledge a renewal. It then resends the renewal to
     /// every voter that has not replied.
     pub retry_interval: Duration,
-    /// The minimum time that a candidate waits for a majority. The actual wait is random, and up to twice as long. A
-    /// voter that grants a vote or a pre-vote waits in the same way before it becomes a candidate itself.
+    /// The minimum time that a candidate waits for a majority. The actual wait is random, and up to twice as long.
+    /// After granting a vote or a pre-vote, a voter uses the same random wait before it becomes a candidate itself.
     pub election_timeout: Duration,
     /// After a lease expires, the nodes become candidates one at a time, with this delay between them. The delay
     /// exceeds the network latency, so that the first candidate's request reaches the next node before that node

@@ -1,13 +1,13 @@
-//! Step 2 of the lesson: the Bully algorithm (Garcia-Molina, 1982). The live node with the highest ID becomes the
-//! leader. The paper calls the leader the *coordinator*. This step is **wrong**: a partition can isolate the
-//! coordinator, which then keeps leading after its successor is elected.
+//! Step 2 of the lesson (`README.md`): the Bully algorithm (Garcia-Molina, 1982). The live node with the highest ID
+//! becomes the leader. The paper calls the leader the *coordinator*. This step is **wrong**: a partition can isolate
+//! the coordinator, which keeps leading even after the other nodes elect a new one.
 //!
 //! When a node suspects that the coordinator has crashed, it sends ELECTION to all *higher* nodes (nodes with higher
 //! IDs). If no higher node answers OK in time, the sender becomes the coordinator and announces this to all lower
 //! nodes. If a higher node does answer, that node takes over the election.
 //!
-//! The paper assumes that only crashed nodes fail to answer in time. If that assumption is false, the algorithm can
-//! elect a new coordinator while the old coordinator is still active.
+//! The paper assumes that every live node answers in time. If that assumption is false, the algorithm can elect a new
+//! coordinator while the old coordinator is still active.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,9 +21,9 @@ use crate::{Term, next_wall_clock_term, positions_by_node};
 /// The interval between the coordinator's heartbeats.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// How long a node waits for a heartbeat before it suspects its coordinator. In this time, the node misses two
-/// heartbeats. The [`Lease`](crate::Lease) strategy uses a lease of the same length, so both strategies detect a crash
-/// about equally fast.
+/// How long a node waits for a heartbeat before it suspects that the coordinator has crashed. By then, the node has
+/// missed two heartbeats. The lesson's final solution, [`Lease`](crate::Lease), uses a lease of the same length, so
+/// both algorithms detect a crash about equally fast.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
 /// How long a node waits for an OK before it assumes that all higher nodes have crashed.
@@ -59,20 +59,20 @@ enum Outgoing {
     Bully(Message),
 }
 
-/// A node's current phase. Each phase has a deadline, at which the node acts.
+/// A node's current phase.
 #[derive(Debug)]
 enum Phase {
     /// The node is the coordinator, and sends its next heartbeat at `deadline`.
     Coordinating { term: Term, deadline: Instant },
-    /// The node follows a coordinator, and suspects it at `deadline`.
+    /// The node follows a coordinator. If no heartbeat arrives by `deadline`, the node begins an election.
     Following {
         coordinator: NodeId,
         term: Term,
         deadline: Instant,
     },
-    /// The node has sent ELECTION, and becomes the coordinator at `deadline`.
+    /// The node has sent ELECTION. If no OK arrives by `deadline`, the node becomes the coordinator.
     Electing { deadline: Instant },
-    /// The node has received OK, and begins another election at `deadline`.
+    /// The node has received OK. If no coordinator announces itself by `deadline`, the node begins another election.
     Waiting { deadline: Instant },
 }
 
@@ -177,7 +177,7 @@ impl Bully {
                 (state.phase.deadline(), state.highest_term)
             };
             let is_electing = leader.is_none();
-            // Report this node's role for visualizations of the run.
+            // Report this node's role to the test harness, which displays it.
             crate::report_election_state(cx, leader, term, is_electing);
             tokio::select! {
                 biased;

@@ -1,4 +1,4 @@
-//! Steps 1 and 3 of the lesson: the leader is the first live node in the cluster's list of nodes.
+//! Steps 1 and 3 of the lesson (`README.md`): the leader is the first live node in the cluster's list of nodes.
 //!
 //! Every node sends heartbeats to all other nodes. A node considers a peer *live* if it has recently heard from that
 //! peer. Step 1 is **wrong**: each side of a partition has its own first live node.
@@ -56,7 +56,7 @@ impl FirstLive {
         Self::with_quorum(cx, 1)
     }
 
-    /// Creates a node for step 3, which recognizes a leader only while it hears from a quorum.
+    /// Creates a node for step 3, which recognizes a leader only while it hears from a majority.
     pub fn with_majority(cx: &Context) -> Self {
         Self::with_quorum(cx, cx.nodes().len() / 2 + 1)
     }
@@ -107,8 +107,8 @@ impl FirstLive {
             };
             let leader = self.leader(cx);
             let leader_term = leader.as_ref().map_or(0, |(_, term)| *term);
-            // Report this node's role for visualizations of the run. The last argument says whether an election is in
-            // progress, and this algorithm has no elections.
+            // Report this node's role to the test harness, which displays it. The `false` means that no election is in
+            // progress, because this algorithm never holds elections.
             crate::report_election_state(cx, leader, leader_term, false);
             for peer in cx.peers() {
                 cx.send(peer, &Outgoing::FirstLive(Heartbeat { term }));
@@ -124,7 +124,7 @@ impl State {
         let now = Instant::now();
         let is_live = |node: &&NodeId| match self.last_heartbeats.get(*node) {
             Some((heard_at, _)) => now < *heard_at + SUSPECT_AFTER,
-            // The node without an entry is this node itself, which is always live.
+            // Only this node has no entry, and it always counts itself as live.
             None => true,
         };
         let live_nodes: Vec<&NodeId> = cx.nodes().iter().filter(is_live).collect();

@@ -1,5 +1,5 @@
 //! Tests two election strategies against the *adversary*, a nemesis that watches the traffic and attacks the current
-//! leader. `Strategy::Lease` is correct, and `Strategy::Majority` has a known bug.
+//! leader. `Strategy::Lease` is correct, and `Strategy::Majority` has a known bug that can cause split brain.
 //!
 //! The clusters and faults come from a *swarm*, a generator of random test configurations.
 

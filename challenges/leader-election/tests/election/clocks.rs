@@ -10,15 +10,16 @@ use crate::cluster::{
     LatestClaim, LeaderFault, LeaderNemesis, LeaseOptions, Strategy, analysis, load, node_factory,
 };
 
-/// Runs a cluster in which the first node's clock is `factor` times slower than the other clocks. If `factor` is above
-/// 1, that node's leases last too long. The node wins the first election, and is later partitioned from the others.
+/// Runs a cluster in which the clock of node `n0` runs at `1 / factor` times the normal speed. That node wins the first
+/// election, and is later partitioned from the others. If `factor` is above 1, the node holds its lease for too long.
 ///
 /// A slow election would leave a gap between two leaders, which could hide an overlap of their leases. The cluster is
 /// therefore configured so that elections take almost no time.
 fn run(seed: Seed, factor: f64) -> Run {
+    // `claim` tracks which node most recently claimed to be the leader. The nemesis isolates that node.
     let claim = LatestClaim::default();
     let timing = Timing {
-        // The delay between the candidacies of successive nodes.
+        // The nodes become candidates one at a time, with this delay between them.
         stagger: ms(1),
         ..Timing::default()
     };

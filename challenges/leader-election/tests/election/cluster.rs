@@ -1,4 +1,4 @@
-//! Test clusters for each strategy, and faults that target the leader.
+//! Helpers for the tests: a simulated cluster that can run any election strategy, and faults that target the leader.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -102,7 +102,7 @@ pub fn cluster(seed: Seed, strategy: Strategy, node_count: usize) -> (Simulation
     (simulation, claim)
 }
 
-/// Returns a client load of 20 requests per second for each node. It lasts 20 s, and the last 5 s have no faults.
+/// Returns a client load of 20 requests per second per node. The load lasts 20 s, and the last 5 s have no faults.
 pub fn load(node_count: usize) -> Load {
     Load::of(workload::LeaderElection)
         .rate(20.0 * node_count as f64)
@@ -116,7 +116,7 @@ pub fn analysis(run: &Run) -> &LeaderElectionAnalysis {
     analysis.expect("the workload is leader-election")
 }
 
-/// Returns how many messages the average node sent to other nodes per second.
+/// Returns the rate of messages between nodes, in messages per second per node.
 pub fn messages_per_node_per_second(run: &Run, node_count: usize) -> f64 {
     run.journal().servers.sent as f64 / node_count as f64 / run.virtual_time().as_secs_f64()
 }
@@ -149,8 +149,8 @@ impl LeaderNemesis {
         }
     }
 
-    /// Cuts all links to and from `node`. Returns the value to record in the history: a map from each node to the
-    /// senders that are blocked for it.
+    /// Cuts all links to and from `node`. Returns a description of the partition for the history, which maps each
+    /// receiver to its blocked senders.
     fn isolate(&mut self, node: usize, cx: &mut FaultContext<'_>) -> Value {
         let all_nodes = 0..cx.nodes.len();
         let senders_to_block = |receiver: usize| {
@@ -183,8 +183,8 @@ impl LeaderNemesis {
     }
 }
 
-/// Returns the value to record in the history when a fault changes a node's state, such as `{"n1" :killed}`. The map is
-/// empty if `node` is `None`.
+/// Returns a map such as `{"n1" :killed}`, which records a node's new state in the history. The map is empty if `node`
+/// is `None`.
 fn node_state_value(cx: &FaultContext<'_>, node: Option<usize>, state: &str) -> Value {
     let name = |node: usize| Value::from(cx.nodes[node].as_str());
     let states = node.map(|node| (name(node), Value::keyword(state)));

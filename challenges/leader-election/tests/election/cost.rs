@@ -29,6 +29,7 @@ fn fault_free_cluster_meets_message_rate_target() {
 fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
     let seeds = 0..3;
     let messages = seeds.clone().map(|seed| {
+        // `latest_claim` tracks which node most recently claimed to be the leader, so that the nemesis can kill it.
         let (simulation, latest_claim) = cluster(seed.into(), strategy, node_count);
         let killed_at = secs(5);
         let kill = LeaderNemesis::new(LeaderFault::Kill, &latest_claim).between(killed_at, secs(8));
@@ -44,8 +45,8 @@ fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
 }
 
 /// Counts the election messages that were sent between the times `from` and `to`. Heartbeats and renewals are routine
-/// traffic, and do not count. The exception is the new leader's first renewal to each node, which announces that
-/// leader.
+/// traffic, and do not count. However, the new leader's first renewal to each node does count, because it announces the
+/// election's result.
 fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
     let history_start = run.journal().origin();
     let events = run.journal().events().iter();
@@ -68,7 +69,7 @@ fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
         };
         message_count += usize::from(is_election_message);
     }
-    // The last term belongs to the new leader. Count one renewal for each node that this leader notified.
+    // The highest term belongs to the new leader. Count one renewal for each node that this leader notified.
     let last_term = renewals.iter().filter_map(|(term, _)| term.as_u64()).max();
     let notified_nodes: BTreeSet<EndpointId> = renewals
         .iter()

@@ -19,8 +19,8 @@ fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     )?))
 }
 
-/// The data directory from the earlier release contains a vote in term 1. Each start of the node begins a new term, so
-/// the first start reports term 2 and the second start reports term 3.
+/// The test uses a data directory that an earlier release wrote. The directory contains a vote in term 1. The node
+/// begins a new term each time it starts, so it reports term 2 the first time and term 3 the second time.
 #[test]
 fn corruption_never_causes_term_reuse() {
     let dir = DataDir::from_earlier_release(make_node);
@@ -31,8 +31,8 @@ fn corruption_never_causes_term_reuse() {
         2
     );
     assert_eq!(
-        // This call corrupts the files in many ways. Each time, the node must either refuse to start, or give the same
-        // reply as with intact files. The call returns the reply for the intact files.
+        // This call corrupts the files in many ways. After each corruption, the node must either refuse to start, or
+        // reply as if the files were intact. The call returns the replies from a run with intact files.
         dir.assert_no_silent_data_loss(&leader_request)[0]["term"],
         3
     );

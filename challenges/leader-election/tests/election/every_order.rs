@@ -7,8 +7,8 @@ use raft::Disks;
 
 use crate::cluster::{LatestClaim, LeaseOptions, Strategy, node_factory};
 
-/// Leases require time to pass at the same rate on all nodes, so the nodes share a clock. In each schedule, up to two
-/// timeouts may fire. In long test runs (`make sim`), one message may also be lost.
+/// The nodes share one clock, because leases assume that all clocks run at about the same rate. In each schedule, up to
+/// two timeouts may fire. In long test runs (`make sim`), one message may also be lost.
 #[test]
 fn no_schedule_causes_split_brain() {
     let scope = Scope::new().shared_clock().warm_up(secs(2)).timeouts(2);
@@ -20,6 +20,7 @@ fn no_schedule_causes_split_brain() {
         };
         // `LatestClaim` records which node most recently claimed to be the leader. This test does not read it.
         let make_node = node_factory(Strategy::Lease, options, &LatestClaim::default());
+        // Client 0 asks `n0` who the leader is, and client 1 asks `n1`.
         let load = Load::of(workload::LeaderElection)
             .client(0, ["leader \"n0\""])
             .client(1, ["leader \"n1\""]);

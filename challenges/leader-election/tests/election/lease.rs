@@ -1,5 +1,5 @@
-//! Tests the lease strategy under each fault. There must never be two leaders at once, and a leader must eventually
-//! emerge.
+//! Tests lease-based leader election under each kind of fault. There must never be two leaders at once, and a leader
+//! must eventually emerge.
 
 use eddy_bench::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule,
@@ -15,11 +15,11 @@ const SEEDS: u64 = 4;
 /// Runs five nodes under faults, and asserts that the run is valid. In a valid run, there is at most one leader at a
 /// time, and all nodes eventually agree on the leader.
 ///
-/// `faults` creates the fault schedules. Its argument tracks which node most recently claimed to be the leader, so that
-/// a fault can target that node.
+/// `faults` creates the fault schedules. It receives a `LatestClaim`, which tracks the last node that claimed to be the
+/// leader, so that a fault can target that node.
 ///
-/// `fault_occurred` returns whether the faults had an effect. For example, it may count *tenures* to see that the
-/// leader changed. A tenure is one node's leadership in one term.
+/// `fault_occurred` returns whether the faults had an effect. For example, it may count *tenures* to confirm that the
+/// leader changed. A tenure is the period in which one node leads in one term.
 fn assert_lease_survives(
     faults: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync,
     fault_occurred: fn(&Run) -> bool,

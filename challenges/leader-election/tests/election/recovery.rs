@@ -1,5 +1,5 @@
 //! Tests that the cluster recovers from disk loss and from *outages*. An outage is a fault, such as a crash or a
-//! partition, that is injected while the cluster is idle. `DESIGN.md` documents the bounds on recovery time.
+//! partition, that the test injects into an idle cluster. `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload;
@@ -24,9 +24,9 @@ fn load() -> Load {
 fn cluster_recovers_from_outages_within_time_bounds() {
     for node_count in [3, 5] {
         let bounds = Bounds {
-            // The time from the end of an outage until every running node serves requests again.
+            // After an outage ends, every running node must serve requests again within this time.
             recovery: secs(4),
-            // The time until the majority serves requests while a minority is down or cut off.
+            // If a minority is down or cut off, the majority must serve requests again within this time.
             failover: secs(4),
         };
         let cluster = |seed| {

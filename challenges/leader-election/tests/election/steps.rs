@@ -1,6 +1,6 @@
-//! The lesson presents a series of election strategies, called *steps*. These tests show what each step achieves and
-//! how it fails. The final step is the lease strategy. It appears here only for comparison, and has its own tests in
-//! `lease.rs`.
+//! The lesson in `README.md` presents a series of election strategies, called *steps*. These tests show what each step
+//! achieves and how it fails. The final step is the lease strategy. It appears here only for comparison, and has its
+//! own tests in `lease.rs`.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::Fault;
@@ -12,8 +12,8 @@ use crate::cluster::{LeaderFault, LeaderNemesis, Strategy, analysis, cluster, lo
 /// The strategies that allow split brain (two leaders at once) under some fault.
 const UNSAFE_STRATEGIES: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, Strategy::Majority];
 
-/// Tries up to five seeds, and returns whether the fault causes split brain in at least one run. Each run applies the
-/// fault to the leader of a three-node cluster for three seconds. The checker's explanation of each run is printed.
+/// Tries up to five seeds, and returns whether the fault causes split brain in at least one run. Each run uses three
+/// nodes, and the fault hits their leader for three seconds. The checker's explanation of each run is printed.
 fn causes_split_brain(strategy: Strategy, fault: LeaderFault) -> bool {
     (0..5).any(|seed| {
         // `latest_claim` tracks which node last claimed to be the leader, so that the nemesis can target that node.

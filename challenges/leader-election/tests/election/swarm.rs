@@ -44,6 +44,7 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
 
 #[test]
 fn random_faults_do_not_cause_split_brain() {
+    // Test 10 random configurations.
     swarm().for_each(10, |config| {
         let run = run(config, Strategy::Lease);
         run.assert_valid();

@@ -1,7 +1,7 @@
-//! Step 6, the final solution. It uses the [`raft`] crate, which persists its log and serves reads without appending
-//! them to the log.
+//! The final solution, which is step 6 of the lesson in the README. It uses the [`raft`] crate, which persists its log
+//! and serves reads without appending them to the log.
 //!
-//! The crate applies the same commands in the same order on every node, exactly once. This file only dispatches
+//! The `raft` crate applies each log entry exactly once on every node, in log order. This file only dispatches
 //! requests. A change (a write or a compare-and-set) is appended to the log. A read waits until this node has applied
 //! the log up to the *read index*, which the leader supplies.
 
@@ -14,8 +14,9 @@ use raft::{Disk, ExactJson, Message, Options, Replica};
 
 use crate::hardened::registers::{Change, Registers};
 
-/// The default time limit for a request, after which the node replies with an error. It is just below the timeout of
-/// Maelstrom's clients, which is one second or ten times the network latency, whichever is longer.
+/// The default time limit for a request, after which the node replies with an error. The limit is just under one
+/// second, which is the shortest timeout that Maelstrom's clients use. (They wait for ten times the network latency if
+/// that is longer.)
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// A request from a client, or a message from another node.

@@ -1,4 +1,4 @@
-//! The state machine: a plain key-value store with no replication logic.
+//! The state machine that Raft replicates. It is a plain key-value store with no replication logic of its own.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ pub enum Change {
 pub enum Refusal {
     /// The key was never written.
     NoSuchKey,
-    /// A compare-and-set failed, because the register holds this value instead of the expected one.
+    /// A compare-and-set found an unexpected value. The field is the register's actual value.
     Is(ExactJson),
 }
 

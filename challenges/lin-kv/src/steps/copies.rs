@@ -41,7 +41,8 @@ impl Step for Copies {
     }
 
     fn receive(&self, Replicate { change }: Replicate, _cx: &Context) -> ReplicateOk {
-        // A compare-and-set can succeed at the sender but fail on this node. If so, the replicas have diverged.
+        // A compare-and-set can succeed at the sender but fail on this node. The replicas have then diverged, and this
+        // design ignores the problem.
         let _ = change.apply_to(&mut self.0.borrow_mut());
         ReplicateOk {}
     }

@@ -1,5 +1,5 @@
-//! The node type that the lesson's first four implementations share. Each implementation is called a *step*. The node
-//! parses requests, and passes client operations and peer messages to a [`Step`].
+//! The lesson (`README.md`) presents a series of implementations, called *steps*. The first four steps share the node
+//! type in this module. The node parses requests, and passes client operations and peer messages to a [`Step`].
 
 use glomers::Call;
 use glomers::prelude::*;
@@ -58,7 +58,7 @@ impl Operation {
         self.apply_to(registers)
     }
 
-    /// Returns a short label for diagrams, such as `x=1`.
+    /// Returns a short label, such as `x=1`, for use in diagrams.
     pub fn label(&self) -> String {
         match self {
             Self::Read(key) => format!("{key}?"),
@@ -122,8 +122,8 @@ enum OutgoingRequest<O, M> {
     Peer(M),
 }
 
-/// Forwards a client's operation to node `to`, which is the primary or leader. If another node has already forwarded
-/// the operation, returns an error instead, because forwarding it again could create a loop.
+/// Forwards a client's operation to the primary or leader, whose name is `to`. Returns an error if the operation was
+/// itself forwarded to this node, because forwarding it again could create a loop.
 pub async fn forward(operation: &Operation, to: &str, cx: &Context) -> Result<ExactJson> {
     if cx.peers().iter().any(|peer| **peer == *cx.sender()) {
         let text = "the nodes do not agree on a leader yet";

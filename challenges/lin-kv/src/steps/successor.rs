@@ -8,8 +8,8 @@
 //! brain.
 //!
 //! In step 4, a primary also needs replies from a quorum. If an old and a new primary each contact a quorum, some node
-//! is in both quorums. Once that node has seen the new view, it rejects the old primary. It also sends its replica to
-//! the new primary, which thus learns everything that the old primary acknowledged.
+//! is in both quorums. Once that node has seen the new view, it rejects the old primary's requests. The node also sends
+//! its replica to the new primary. The new primary thus learns every write that the old primary acknowledged.
 
 use std::cell::{Cell, RefCell};
 
@@ -33,7 +33,7 @@ const TAKEOVER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A node in primary-backup replication. It is either the primary, or a backup that is in line to take over.
 pub struct Successor {
-    /// The number of other nodes that must reply to the primary.
+    /// The number of backups that must reply before the primary can proceed.
     required_replies: usize,
     /// The latest view that this node has seen.
     view: Cell<u64>,
@@ -48,7 +48,7 @@ pub struct Successor {
 /// A replica of the store. Of two replicas, the one with the greater `(view, version)` is newer.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Replica {
-    /// The view of the primary that produced this state.
+    /// The view in which this state was produced.
     view: u64,
     /// The number of operations that have been applied.
     version: u64,
@@ -99,8 +99,8 @@ impl Successor {
         }
     }
 
-    /// Sends a message to all other nodes, and waits until each has replied or timed out. Returns the
-    /// replicas in their replies.
+    /// Sends a message to all other nodes, and waits until each has replied or timed out. Returns any
+    /// replicas that the nodes sent back.
     async fn call_all(&self, view: u64, message: &Message, cx: &Context) -> Result<Vec<Replica>> {
         let peers = cx.peers().iter();
         let calls: Vec<_> = peers
@@ -121,7 +121,7 @@ impl Successor {
         Ok(replies.into_iter().filter_map(|reply| reply.copy).collect())
     }
 
-    /// Moves to `view` if it is newer than the current view. If this node was the primary, it steps down.
+    /// Moves to `view` if it is newer than the current view. A primary steps down when it changes views.
     fn enter_view(&self, view: u64) {
         if view > self.view.get() {
             self.view.set(view);
@@ -187,7 +187,7 @@ impl Step for Successor {
             replica.version += 1;
             (operation.apply_to(&mut replica.registers), replica.clone())
         };
-        // A read must wait too, because only the other nodes can confirm that this node is still the primary.
+        // Even a read waits for the backups, because only they can confirm that this node is still the primary.
         self.call_all(view, &Message::Copy(replica), cx).await?;
         outcome
     }
@@ -221,7 +221,8 @@ impl Step for Successor {
         loop {
             if self.is_primary.get() {
                 let replica = self.replica.borrow().clone();
-                // Ignore a failed heartbeat. If a backup reported a newer view, `call_all` has already switched to it.
+                // Ignore a failed heartbeat. If a backup reported a newer view, `call_all` has already entered that
+                // view.
                 let _ = self
                     .call_all(replica.view, &Message::Copy(replica), cx)
                     .await;

@@ -47,7 +47,8 @@ impl Watched {
         .await
     }
 
-    /// Reports the server's state. If the bug is enabled, a leader first commits whatever a quorum has stored.
+    /// Reports the node's state for the diagrams. If the Figure 8 bug is enabled, a leader first commits every entry
+    /// that a quorum has stored.
     fn after_poll(&self, cx: &Context) {
         let mut server = self.raft.server.borrow_mut();
         if self.skips_term_check && server.role == Role::Leader {

@@ -1,6 +1,6 @@
-//! Tests the final solution and the lesson's earlier implementations (*steps*) against the *adversary*. The adversary
-//! is a nemesis that watches the run and attacks the current leader. The clusters and faults come from a *swarm*, which
-//! generates random test configurations.
+//! Tests the Raft-based solution and the lesson's simpler implementations (*steps*) against the *adversary*. The
+//! adversary is a nemesis that watches the run and attacks the current leader. The clusters and faults come from a
+//! *swarm*, which generates random test configurations.
 
 use eddy_bench::simulation::FaultKind;
 use lin_kv::Strategy;

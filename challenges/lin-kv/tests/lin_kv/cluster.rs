@@ -57,8 +57,8 @@ pub fn cluster(seed: Seed, node_count: usize, disks: &Disks) -> Simulation {
         .latency(Latency::constant(LATENCY))
 }
 
-/// Returns a client load of `--rate 100 --concurrency 10n` (10 clients per node), with a fault-free period at the end.
-/// No published result for this workload uses a higher load.
+/// Returns a load of 100 operations per second with 10 clients per node, and a fault-free period at the end. This is
+/// the highest load in any published benchmark of Maelstrom's lin-kv workload.
 pub fn load(node_count: usize) -> Load {
     Load::of(workload::LinKv)
         .rate(100.0)
@@ -137,8 +137,8 @@ pub fn node_of(invocation: &Operation, node_count: usize) -> usize {
     }
 }
 
-/// Returns the sorted latencies of the answered operations whose function is `f`, such as `read`. An operation counts
-/// only if it began at `start_time` or later, and `is_selected` accepts its invocation.
+/// Returns the sorted latencies of the answered operations of type `f`, such as `read`. Skips operations that began
+/// before `start_time`, and operations for which `is_selected` returns `false`.
 pub fn latencies(
     run: &Run,
     f: &str,

@@ -16,12 +16,12 @@ const LATENCY: Duration = ms(50);
 /// The time that a request and its reply take together.
 const ROUND_TRIP: Duration = ms(100);
 
-/// The allowed measurement error. Times have a resolution of 1 ms, so a message may arrive up to 1 ms early. An
-/// operation involves at most four messages in sequence (two round trips).
+/// The allowed measurement error. Times have a resolution of 1 ms, so each message may arrive up to 1 ms early. An
+/// operation involves at most four messages in sequence (two round trips), which makes 4 ms in total.
 const TOLERANCE: Duration = ms(4);
 
-/// The maximum delay that the test harness adds to a client's request. All messages to a node share one delivery queue,
-/// which blocks until the message at its head is due. A client's request may therefore wait behind a message from
+/// The maximum delay that the test harness adds to a client's request. All messages to a node pass through one queue,
+/// and none can overtake a message that is still in flight. A client's request may therefore wait behind a message from
 /// another node.
 const QUEUE_DELAY: Duration = LATENCY;
 
@@ -36,8 +36,8 @@ fn run_light_load(seed: Seed, node_count: usize) -> Run {
     let run = Simulation::new(seed)
         .nodes(node_count, node_factory(&Disks::default(), options()))
         .latency(Latency::constant(LATENCY))
-        // For each key, the workload needs two clients per node, and one of the two only reads. Run exactly that many
-        // clients, so that they all share one key.
+        // The workload assigns `2 * node_count` clients to each key (one reader and one writer per node). Run exactly
+        // that many clients, so that they all share one key.
         .run(
             load(node_count)
                 .rate(4.0)
@@ -49,9 +49,11 @@ fn run_light_load(seed: Seed, node_count: usize) -> Run {
     run
 }
 
-/// Asserts two bounds on the latency of the `f` operations that were sent to the selected nodes. The fastest operation
-/// must take `expected`. The latency at `quantile` must be at most `expected` plus [`QUEUE_DELAY`]. Both bounds allow
-/// an error of [`TOLERANCE`].
+/// Asserts two bounds on the latency of the operations named `f` (such as `read`). Only operations that were sent to
+/// the selected nodes count.
+///
+/// The minimum latency must equal `expected`. The latency at `quantile` must be at most `expected` plus
+/// [`QUEUE_DELAY`]. Both bounds allow an error of [`TOLERANCE`].
 #[track_caller]
 fn assert_latency(
     run: &Run,
@@ -101,8 +103,9 @@ fn leader_operation_takes_one_round_trip() {
 }
 
 /// In a three-node cluster, the leader and one follower form a quorum. When a follower forwards a write, the leader
-/// sends back the log entry. The follower knows that the entry is committed as soon as it has stored the entry. When a
-/// follower forwards a read, that request itself confirms that a quorum still follows the leader.
+/// sends back the log entry. Once the follower has stored the entry, a quorum has it, so the follower can reply to the
+/// client. When a follower forwards a read, the request shows that the follower still accepts the leader. The leader
+/// thus has a quorum without sending heartbeats.
 ///
 /// A read can take longer if it must wait for a write in progress, so only the fastest 60% of the reads are checked.
 #[test]
@@ -115,7 +118,8 @@ fn follower_operation_takes_one_round_trip_with_three_nodes() {
     });
 }
 
-/// With five nodes, the leader needs an acknowledgement from a second follower before it replies.
+/// With five nodes, the leader and the forwarding follower are not a quorum. The leader needs another round trip to get
+/// an acknowledgment from a second follower.
 #[test]
 fn follower_operation_takes_two_round_trips_with_five_nodes() {
     for_each_seed(|seed| {

@@ -12,7 +12,8 @@ fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Strategy::Raft.node(cx, || Ok(disk), options())
 }
 
-/// After each possible corruption, the node must either return the written values or refuse to start.
+/// `assert_no_silent_data_loss` corrupts the files in various ways. After each corruption, the node must either return
+/// the written values or refuse to start. The method returns the node's replies for the intact files.
 #[test]
 fn corruption_never_silently_loses_acknowledged_writes() {
     let dir = DataDir::empty(make_node);
@@ -23,8 +24,9 @@ fn corruption_never_silently_loses_acknowledged_writes() {
     assert_eq!([&replies[0]["value"], &replies[1]["value"]], [10, 20]);
 }
 
-/// The directory is a copy of `tests/data-0.1.0`, which an earlier release wrote. Its Raft log contains only a
-/// snapshot. Once the current release has opened the directory, corruption must be detected there too.
+/// The directory is a copy of `tests/data-0.1.0`, which was written by an earlier release. The Raft log contains only a
+/// snapshot, in which key 1 has the value "kept". After the current release has opened the directory once, it must
+/// detect any later corruption.
 #[test]
 fn legacy_directory_opens_and_gains_corruption_detection() {
     let dir = DataDir::from_earlier_release(make_node);

@@ -25,8 +25,8 @@ fn change_is_acknowledged_after_two_syncs() {
                 .nodes(node_count, node_factory(&Disks::new(sync_time), options()))
                 .run(load(node_count).concurrency(2 * node_count).rate(10.0));
             run.assert_valid();
-            // The sorted latencies of the operations of type `f`. Operations in the first `MAX_RECOVERY_TIME` of the
-            // run are excluded, because the cluster may still be electing its first leader.
+            // Returns the sorted latencies of one type of operation, `f`. Operations in the first `MAX_RECOVERY_TIME`
+            // of the run are excluded, because the cluster may still be electing its first leader.
             let latencies = |f| latencies(&run, f, MAX_RECOVERY_TIME, |_| true);
             for f in ["write", "cas"] {
                 let min_latency = latencies(f)[0];
@@ -72,7 +72,7 @@ fn slow_disks_do_not_depose_the_leader() {
             let late_pre_vote = pre_votes.find(|event| event.time > secs(3));
             assert!(
                 late_pre_vote.is_none(),
-                "a server asked for an election: {late_pre_vote:?}"
+                "a node started a pre-vote: {late_pre_vote:?}"
             );
         });
     }

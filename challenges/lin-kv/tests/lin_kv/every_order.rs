@@ -12,7 +12,8 @@ use crate::cluster::{node_factory, options};
 const ELECTION_TIME: std::time::Duration = ms(90);
 
 /// One client writes value 1 to key 0, and another client reads that key. Each schedule (ordering of the events) may
-/// include one crash. In the long test runs that `make sim` starts, it may also include one duplicated message.
+/// include one crash. Under `make sim`, which tests more thoroughly, a schedule may also include one duplicated
+/// message.
 #[test]
 fn write_and_read_are_linearizable_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);

@@ -105,7 +105,8 @@ fn clock_skew_has_no_effect() {
     });
 }
 
-/// Injects all faults at once. The nodes compact their logs so often that a lagging node needs a snapshot to catch up.
+/// Injects all faults at once. The nodes compact their logs very often, which forces lagging nodes to catch up from
+/// snapshots.
 #[test]
 fn combined_faults_preserve_linearizability() {
     let totals = for_each_seed(|seed| {
@@ -128,9 +129,10 @@ fn combined_faults_preserve_linearizability() {
         print_metrics("everything", &run);
         assert_recovered(&run);
     });
-    // Every kind of fault must have had an effect in some run. Skip this check if there were only a few runs, because
-    // one kind may then have had no effect by chance.
+    // Every kind of fault must have had an effect in some run. With only a few runs, this check could fail by chance,
+    // so it is skipped.
     if totals.runs >= 5 {
+        // `dropped` counts the messages that partitions blocked, and `lost` counts random losses.
         let network_faults = [
             totals.dropped,
             totals.lost,

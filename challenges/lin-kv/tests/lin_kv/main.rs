@@ -1,8 +1,9 @@
 //! Tests of lin-kv: the cost of operations, behavior under faults, and durability.
 //!
-//! `every_order` searches all orders of a few events, and `swarm` tests random configurations. `official` measures
-//! performance under the same load as our published results. `simple` tests the one-file solution, and `steps` tests
-//! the intermediate implementations from `README.md`. The modules with a `#[path]` attribute are shared test helpers.
+//! The module `every_order` explores every ordering of a few events, and `swarm` tests random configurations.
+//! `official` measures performance under the highest load that published lin-kv results use. `simple` tests the
+//! one-file solution, and `steps` tests the intermediate implementations from `README.md`. The modules with a `#[path]`
+//! attribute are shared test helpers.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

@@ -17,12 +17,14 @@ fn fault_free_latency_and_message_count_stay_within_bounds() {
     // Allow for four disk syncs. The leader and a follower each sync once, and each may first have to wait for its
     // previous sync to finish.
     let sync_allowance = 4 * SYNC_TIME;
-    // With three nodes, the leader and one follower form a quorum, which saves a round trip.
+    // A follower needs one round trip to forward a command and get the entry back from the leader. With three nodes,
+    // the follower and the leader are a quorum, so the entry is then committed. With five nodes, the commit takes a
+    // second round trip.
     for (node_count, round_trips, max_messages_per_op) in [(3, 1, 4.0), (5, 2, 8.0)] {
         for_each_seed(|seed| {
             let run = run_with_faults(seed, node_count, vec![]);
             print_metrics(&format!("{node_count} nodes"), &run);
-            // Ignore operations before `MAX_RECOVERY_TIME`, because the cluster starts without a leader.
+            // The cluster may need up to `MAX_RECOVERY_TIME` to elect its first leader, so ignore earlier operations.
             assert_eq!(answered_fraction(&run, MAX_RECOVERY_TIME), 1.0);
             assert!(run.messages_per_op() < max_messages_per_op);
             for f in ["read", "write", "cas"] {
@@ -48,8 +50,8 @@ fn fault_free_latency_and_message_count_stay_within_bounds() {
     }
 }
 
-/// Returns a fault schedule that injects the same kinds of partitions as Maelstrom. `MinorityThird` is omitted, because
-/// it would not cut any link in a three-node cluster.
+/// Returns a fault schedule that injects the same kinds of partitions as Maelstrom. The schedule omits one kind,
+/// `MinorityThird`, which would cut no link in a three-node cluster.
 fn partitions() -> Schedule {
     let kinds = [
         PartitionKind::One,
@@ -60,8 +62,8 @@ fn partitions() -> Schedule {
 }
 
 /// This test corresponds to `--nemesis partition --nemesis-interval 3`. The network is partitioned half of the time,
-/// and a partition isolates at most half of the nodes. The other nodes keep serving requests once they have a leader,
-/// so more than 70% of all operations must be answered.
+/// and a partition isolates at most half of the nodes. The other nodes keep serving requests, so ideally at least 75%
+/// of all operations are answered. The test requires only 70%, to allow for elections.
 #[test]
 fn majority_stays_available_under_partitions() {
     for node_count in [3, 5] {
@@ -77,7 +79,7 @@ fn majority_stays_available_under_partitions() {
     }
 }
 
-/// The workload's clients time out after one second, so a slower operation would have an unknown outcome.
+/// The workload's clients time out after one second. If an operation took longer, its outcome would be unknown.
 #[test]
 fn every_operation_completes_within_a_second() {
     for_each_seed(|seed| {

@@ -9,7 +9,7 @@ use eddy_bench::time_limit::TimeLimit;
 /// Runs the binary as a one-node cluster, and sends it `init` followed by the given requests. Returns all replies.
 /// Index 0 holds the reply to `init`.
 ///
-/// Each request is a JSON object without its enclosing braces. `EDDY_DATA_DIR` is set only if `data_dir` is `Some`.
+/// Each request is a JSON object without its enclosing braces. If `data_dir` is given, the node stores its log there.
 fn run(data_dir: Option<&Path>, requests: &[&str]) -> Vec<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lin-kv"));
     command.stdin(Stdio::piped()).stdout(Stdio::piped());

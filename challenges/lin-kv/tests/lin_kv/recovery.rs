@@ -1,5 +1,5 @@
-//! Tests recovery from lost disks and from *outages*. An outage is a fault, such as a crash or a partition, that occurs
-//! while the cluster is idle. `DESIGN.md` documents the bounds on recovery time.
+//! Tests recovery from lost disks and from outages. An outage test injects a fault, such as a crash or a partition,
+//! into an idle cluster. `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::nemesis::{Fault, Kill, Target};
 use eddy_bench::net::Latency;
@@ -26,6 +26,8 @@ fn load() -> Load {
 #[test]
 fn cluster_recovers_from_every_outage_in_time() {
     for node_count in [3, 5] {
+        // All nodes must serve requests again within 3 s after a fault ends (`recovery`). While a minority is down or
+        // cut off, the majority must serve requests within 4 s (`failover`).
         let bounds = Bounds {
             recovery: secs(3),
             failover: secs(4),
@@ -50,9 +52,9 @@ fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_disk_loss_during_partition(node, load);
 }
 
-/// This test sends snapshots in 20-byte chunks, so a transfer takes dozens of round trips. The leader would normally
-/// take a new snapshot during that time, which would restart the transfer. The follower can therefore catch up only if
-/// the leader postpones new snapshots.
+/// This test sends snapshots in 20-byte chunks, so a transfer takes dozens of round trips. The writes during that time
+/// would normally trigger a new snapshot, which would restart the transfer. The follower catches up only if the leader
+/// postpones new snapshots until the transfer is done.
 #[test]
 fn follower_catches_up_by_snapshot_under_steady_writes() {
     let mut options = options();

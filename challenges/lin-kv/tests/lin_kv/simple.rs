@@ -11,7 +11,7 @@ use lin_kv::steps::watched::Watched;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// The time allowed for recovery after a fault. It is long enough for several elections that end in a split vote.
+/// The time allowed for recovery after a fault. It leaves room for several split votes before an election succeeds.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
 
 /// Returns a swarm (a generator of random test configurations) that never kills nodes. This Raft implementation has no
@@ -20,8 +20,8 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().without(&[FaultKind::Kill])
 }
 
-/// Runs a configuration, and asserts that the cluster serves requests again after the faults. Each node is a `Watched`,
-/// which wraps the Raft implementation and reports its state.
+/// Runs a configuration, and asserts that the cluster serves requests again after the faults. `Watched` is a wrapper
+/// that runs the Raft node and reports the node's state.
 fn run_until_recovered(config: &Configuration) -> Run {
     let run = config
         .simulation()

@@ -1,4 +1,5 @@
-//! Tests what each step of the lin-kv lesson achieves and how it fails. Each step is a `Strategy`.
+//! Tests the strengths and weaknesses of each `Strategy`. The strategies are the implementations that the lin-kv lesson
+//! presents, from the simplest to full Raft.
 
 use std::time::Duration;
 
@@ -16,20 +17,20 @@ use crate::cluster::{LATENCY, SYNC_TIME, is_answered, load, node_of, operations,
 /// An empty fault schedule. In the schedules below, each line is a command, and `at` is its time in seconds.
 const NO_FAULTS: &str = "";
 
-/// The first node crashes and later restarts.
+/// Node n0 crashes and later restarts.
 const CRASH: &str = r#"
     {"at": 3, "do": "kill", "node": "n0"}
     {"at": 7, "do": "restart", "node": "n0"}
 "#;
 
-/// The first node is cut off from the other nodes, but not from its clients.
+/// Node n0 is cut off from the other nodes, but not from its clients.
 const PARTITION: &str = r#"
     {"at": 3, "do": "cut", "groups": [["n0"], ["n1", "n2"]]}
     {"at": 7, "do": "heal"}
 "#;
 
-/// While n2 is cut off, n0 and n1 store the value 2 and then crash. n0 restarts at once, but n1 restarts late. If n0
-/// has lost its log, its vote can elect n2, which has never seen the value 2.
+/// While n2 is cut off, n0 and n1 store the value 2 and then crash. Node n0 restarts at once, but n1 restarts late. If
+/// n0 has lost its log, it can vote for n2. Then n2 becomes the leader without having seen the value 2.
 const MAJORITY_CRASH: &str = r#"
     {"at": 2, "do": "request", "node": "n0", "body": {"type": "write", "key": "x", "value": 1}}
     {"at": 3, "do": "cut", "groups": [["n0", "n1"], ["n2"]]}
@@ -61,9 +62,10 @@ fn assert_not_linearizable(run: &Run) {
     assert!(explanation.contains("linearizable"), "{explanation}");
 }
 
-/// Returns the fraction of operations that were answered. Counts only operations that were sent to n1 or n2 and began
-/// in `from..to`. An operation is *answered* if it succeeded, or if it failed because of a missing key or a
-/// compare-and-set mismatch.
+/// Returns the fraction of operations that were answered. Counts only operations that began in `from..to`. Skips
+/// operations on n0, which is the target of the faults.
+///
+/// An operation is *answered* if it succeeded, or if it failed because of a missing key or a compare-and-set mismatch.
 fn answered_fraction(run: &Run, from: Duration, to: Duration) -> f64 {
     let selected = operations(run).filter(|(invocation, _)| {
         (from..to).contains(&invocation.time) && node_of(invocation, 3) > 0

@@ -40,9 +40,9 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     simulation.run(config.load().concurrency(client_count))
 }
 
-/// In these runs, a crashed node loses the bytes that it has not synced to disk. Small size limits for the log and for
-/// messages make snapshots frequent, and split each snapshot into several chunks. The test checks only safety, because
-/// some operations may never succeed under severe faults.
+/// In these runs, a crashed node loses the bytes that it has not synced to disk. The log has a low size limit, so
+/// snapshots are frequent. Messages also have a low size limit, so each snapshot is sent in several chunks. The test
+/// checks only safety, because some operations may never succeed under severe faults.
 #[test]
 fn random_faults_preserve_linearizability() {
     swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());

@@ -17,7 +17,7 @@ use crate::hardened::node::ShopNode;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::ShardId;
 
-/// Identifies a request among all requests of a node, including those from before a restart.
+/// Identifies a request. A node's request IDs are unique, even across restarts.
 type RequestId = u64;
 
 /// A node's request IDs start at a random number with this many bits. The IDs must stay below 2^53, because many JSON
@@ -46,8 +46,8 @@ pub(crate) struct PendingRequests {
 }
 
 impl PendingRequests {
-    /// Starts with no pending requests. IDs begin at a random number, so that a restarted node does not mistake a late
-    /// reply to an old request for the reply to a new request.
+    /// Creates an empty set of requests. IDs begin at a random number, so that a restarted node does not reuse its old
+    /// IDs. Otherwise, a late reply to an old request could match a new request.
     pub(crate) fn new(cx: &Context) -> Self {
         let first_id = cx.rng().random::<u64>() >> (u64::BITS - FIRST_ID_BITS);
         Self {
@@ -62,8 +62,8 @@ impl PendingRequests {
     ///
     /// # Errors
     ///
-    /// Returns a timeout error if no reply arrives, or if `node` replies with `ShardReply::Failed`, which means that it
-    /// could not determine the outcome. In either case, the request may have taken effect.
+    /// Returns a timeout error if no reply arrives, or if `node` could not determine the outcome
+    /// (`ShardReply::Failed`). In either case, the request may have taken effect.
     pub(crate) async fn call(
         &self,
         node: &NodeId,
@@ -143,7 +143,7 @@ impl<R: Replicas> ShopNode<R> {
         }
     }
 
-    /// Sends the outgoing batches. Yields before each send, so that other ready tasks can add to the batches.
+    /// Sends the outgoing batches. Before sending, yields to the other tasks, so that they can add to the batches.
     pub(crate) async fn send_batches(&self, cx: &Context) {
         loop {
             self.pending_requests().outbox_changed.notified().await;

@@ -28,7 +28,7 @@ pub enum ShardRequest {
     Status(String),
     /// Reads the stock and sales of this product.
     Product(String),
-    /// Reads the list of nodes that joined the running cluster.
+    /// Reads the list of nodes that have joined the cluster since it started.
     Joined,
 }
 
@@ -46,7 +46,7 @@ pub enum ShardReply {
     Product(Product),
     /// The nodes that have joined, in join order.
     Joined(Vec<String>),
-    /// The receiver does not know whether the request took effect.
+    /// The receiver ran into an error, and does not know whether the request took effect.
     Failed,
 }
 
@@ -164,8 +164,8 @@ impl<R: Replicas> ShopNode<R> {
                     return Ok(self.not_leader_reply(cx, shard));
                 };
                 let mut output = wait_for_outcome(outcome, deadline).await?;
-                // The order has no decision yet, so the status of the payment is unknown. Complete the order, and then
-                // retry the payment.
+                // The order has not been accepted or rejected yet, so the status of its payment is unknown. Finish the
+                // order's two-phase commit, and then retry the payment.
                 if let (Output::Undecided, Command::Pay { order, .. }) = (output, &command) {
                     self.complete_open_order(cx, shard, order, deadline).await?;
                     let Some(outcome) = self.replicas().propose(cx, shard, command) else {
@@ -219,10 +219,12 @@ impl<R: Replicas> ShopNode<R> {
 
     /// Finishes the two-phase commit of an order, if the order is still *open*.
     ///
-    /// Each order has a *home shard*, which records whether the order was accepted. The order is open while its home
-    /// shard has registered it but has not recorded that decision. The coordinator replies to the client before the
-    /// decision is recorded, so the client may already know the decision. An open order must therefore be completed
-    /// before its status is reported.
+    /// Each order has a *home shard*, which records whether the order was accepted. An order is open if its home shard
+    /// knows the order but has not recorded this decision yet.
+    ///
+    /// The coordinator of the two-phase commit replies to the client before the decision is recorded. A client may
+    /// therefore already know the decision on an open order. To be consistent with that reply, this node completes the
+    /// order before reporting its status.
     ///
     /// # Errors
     ///

@@ -29,19 +29,20 @@ impl<R> Clone for ShopNode<R> {
 struct Inner<R> {
     replicas: R,
     sharding: Sharding,
-    /// For each shard, the nodes that may have a replica. Each list starts with the shard's initial nodes.
+    /// For each shard, the nodes that might hold a replica. The nodes that held the original replicas come first.
     contacts: BTreeMap<ShardId, Vec<NodeId>>,
     /// The cached leader of each shard, learned from the latest reply or redirect.
     leaders: RefCell<BTreeMap<ShardId, NodeId>>,
     pending_requests: PendingRequests,
+    /// Tracks the unfinished orders that this node may need to recover.
     recovery: Recovery,
     statistics: Statistics,
     request_timeout: Duration,
 }
 
 impl<R: Replicas> ShopNode<R> {
-    /// Creates a node. For each shard, `contacts` lists the nodes that may have a replica, starting with the shard's
-    /// initial nodes.
+    /// Creates a node. For each shard, `contacts` lists the nodes that might hold a replica. The nodes that held the
+    /// original replicas come first.
     pub(crate) fn new(
         cx: &Context,
         replicas: R,
@@ -76,7 +77,7 @@ impl<R: Replicas> ShopNode<R> {
         &self.0.statistics
     }
 
-    /// Returns, for each shard, the nodes that may have a replica.
+    /// Returns, for each shard, the nodes that might hold a replica.
     pub(crate) fn contacts(&self) -> &BTreeMap<ShardId, Vec<NodeId>> {
         &self.0.contacts
     }
@@ -99,7 +100,7 @@ impl<R: Replicas> ShopNode<R> {
         Instant::now() + self.0.request_timeout
     }
 
-    /// Handles a client request, or a message with sales statistics from another node.
+    /// Handles a request from a client, or a sales statistics update from another node.
     pub(crate) async fn serve(&self, request: Request, cx: &Context) -> Result<Reply> {
         let deadline = self.deadline();
         Ok(match request {
@@ -116,7 +117,8 @@ impl<R: Replicas> ShopNode<R> {
                 };
                 match self.execute(cx, shard, command, deadline).await? {
                     Output::Done => Reply::RestockOk {},
-                    // The shard refused the restock, because the product's total would overflow.
+                    // `Decided(false)` means that the shard refused the restock, because the product's total would
+                    // overflow.
                     Output::Decided(false) => return Err(overflow_error("restocks", &product)),
                     output => return Err(unexpected_reply_error(output)),
                 }

@@ -1,19 +1,20 @@
-//! The coordinator of two-phase commit. It is part of the final solution, step 5 in the crate's README.
+//! The coordinator of two-phase commit, as used by the final solution.
 //!
 //! Products are partitioned across shards. Each order also has a *home shard*, which stores the decision to accept or
-//! reject the order. The node that receives an order from a client coordinates it in three phases:
+//! reject the order. When a node receives an order from a client, that node becomes the order's coordinator. It runs
+//! the two phases of the commit, and then a third phase that records the decision:
 //!
-//! 1. The coordinator sends `Begin` to the home shard. In parallel, it sends `Reserve` to the shard of every product.
-//!    Each of those shards votes yes if it can reserve the items, and no otherwise. As a shortcut, if one shard has all
-//!    the products, that shard sells the items immediately, and the client gets its reply after this phase.
-//! 2. The coordinator sends `Settle` to the shard of every product. If all shards voted yes, they sell the items.
-//!    Otherwise they release their reservations. Then the client gets its reply.
+//! 1. The coordinator sends `Begin` to the home shard. In parallel, it sends `Reserve` to each product's shard. Each of
+//!    those shards votes yes if it can reserve the items, and no otherwise. As a shortcut, if one shard has all the
+//!    products, that shard sells the items immediately, and the client gets its reply after this phase.
+//! 2. The coordinator sends `Settle` to each product's shard. If all shards voted yes, they sell the items. Otherwise
+//!    they release their reservations. Then the client gets its reply.
 //! 3. The coordinator sends `Decide` to the home shard, which records the decision.
 //!
 //! Every vote is final, so the decision cannot change after phase 1. An order is *open* at a shard from phase 1 until
-//! the shard has executed its last command for that order. If the coordinator crashes, the order stays open at some
-//! shard, and that shard's leader *recovers* the order by running all phases again. This is safe because all commands
-//! are idempotent.
+//! the shard has finished its part of the protocol. If the coordinator crashes, the order stays open at some shard, and
+//! that shard's leader *recovers* the order by running all phases again. This is safe because all commands are
+//! idempotent.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -29,7 +30,8 @@ use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{Command, OrderForm, Output, ShardId};
 
 /// The interval at which a shard's leader scans for open orders. The leader recovers an order that is open in two
-/// consecutive scans. With a shorter interval, it would also recover orders that a coordinator is still working on.
+/// consecutive scans. With a shorter interval, the leader would also recover orders that are still making normal
+/// progress.
 const RECOVERY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Maximum number of orders that a node recovers at the same time.
@@ -53,12 +55,12 @@ struct Settlement {
 
 impl<R: Replicas> ShopNode<R> {
     /// Runs phases 1 and 2 of an order, and starts phase 3 in the background. Returns whether the order was accepted.
-    /// `form` holds the order's ID, home shard and items.
+    /// `form` describes the order: its ID, its home shard and its items.
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if the order has not reached any shard and never will. Any other failure is
-    /// reported as a timeout. After a timeout, the shards that received the order will recover it.
+    /// Returns a `temporarily-unavailable` error if the order has not reached any shard and never will. Any other
+    /// failure is reported as a timeout. After a timeout, the shards that received the order will recover it.
     pub(crate) async fn place_order(
         &self,
         cx: &Context,
@@ -131,8 +133,8 @@ impl<R: Replicas> ShopNode<R> {
 
     /// Runs phase 3, which records the decision at the home shard.
     ///
-    /// An order whose products are all in one shard has skipped phase 2, so it is still open at that shard. In that
-    /// case, this function also sends `Settle` to the shard.
+    /// If all products are in one shard, the order has skipped phase 2 and is still open at that shard. This function
+    /// then also sends `Settle` to the shard, to close the order there.
     async fn close_order(
         &self,
         cx: &Context,
@@ -157,7 +159,8 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if all commands definitely failed. Any other failure is reported as a timeout.
+    /// Returns a `temporarily-unavailable` error if all commands definitely failed. Any other failure is reported as a
+    /// timeout.
     pub(crate) async fn execute_all(
         &self,
         cx: &Context,

@@ -13,7 +13,7 @@ pub(crate) const REPLICAS: usize = 3;
 /// The shard that records which nodes have joined the cluster.
 pub(crate) const CONFIGURATION_SHARD: ShardId = 0;
 
-/// A list of nodes, in order of preference for holding a shard.
+/// The nodes that could hold a shard, with the most preferred node first.
 pub(crate) type Ranking = Vec<NodeId>;
 
 /// Places shards on nodes with a consistent-hash ring.
@@ -27,8 +27,8 @@ pub(crate) struct Placement {
 }
 
 impl Placement {
-    /// Creates a placement of `shards` shards. The last `spares` entries of `nodes` are spares, but the first node is
-    /// never a spare.
+    /// Creates a placement. The last `spare_count` entries of `nodes` are spares. The count is capped, so that at least
+    /// one node holds shards from the start.
     pub(crate) fn new(shards: u32, nodes: &[NodeId], spares: usize) -> Self {
         Self {
             shards,
@@ -47,7 +47,7 @@ impl Placement {
         &self.nodes[..self.initial_node_count.min(self.nodes.len())]
     }
 
-    /// Returns whether there are spares, which are nodes that start without shards.
+    /// Returns whether any node is a spare.
     pub(crate) fn has_spares(&self) -> bool {
         self.initial_node_count < self.nodes.len()
     }
@@ -79,7 +79,7 @@ impl Placement {
         rankings
     }
 
-    /// Ranks the nodes for each shard. A shard belongs on the first `REPLICAS` live nodes in its ranking. `joined`
+    /// Ranks the nodes for each shard. The first `REPLICAS` live nodes in a ranking should hold the shard. `joined`
     /// lists the spares that have joined the cluster.
     ///
     /// When a node joins, the existing nodes keep their relative order in every ranking. A replica therefore moves only

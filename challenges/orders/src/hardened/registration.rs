@@ -1,11 +1,11 @@
 //! The protocol by which spare nodes join the cluster. A *spare* is a node that starts without any shards.
 //!
-//! The [configuration shard](CONFIGURATION_SHARD) stores the list of *joined nodes*, the spares that have registered so
-//! far. A spare registers by sending a join request to that shard's leader. The leader keeps sending the list to each
-//! node until the node acknowledges it. A node also fetches the list whenever it starts.
+//! The [configuration shard](CONFIGURATION_SHARD) stores the list of *joined nodes*, which are the spares that have
+//! registered so far. A spare registers by sending a join request to that shard's leader. The leader keeps sending the
+//! list to each node until the node acknowledges it. A node also fetches the list whenever it starts.
 //!
 //! The list only grows, so a longer list is newer. It is safe for nodes to have different versions of the list, because
-//! the list determines only where shards *should* be placed. Where a shard actually is depends on the membership of its
+//! the list determines only where shards *should* be placed. A shard's actual location depends on the membership of its
 //! Raft group.
 
 use std::cell::RefCell;
@@ -33,12 +33,12 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct Registration {
     /// True if the cluster has spares. Without spares, the protocol does not run.
     has_spares: bool,
-    /// How long this node waits after its start before it registers, or `None` if this node is not a spare.
+    /// How long this node waits at startup before it registers, or `None` if this node is not a spare.
     delay: Option<Duration>,
 }
 
-/// The list of joined nodes, as the leader of the configuration shard sends it to its peers. An example is
-/// `{"type": "joined", "joined": ["n5", "n6"]}`.
+/// The message that carries the list of joined nodes. The leader of the configuration shard sends it to all other
+/// nodes. An example is `{"type": "joined", "joined": ["n5", "n6"]}`.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename = "joined")]
 pub struct JoinedMessage {
@@ -95,7 +95,7 @@ impl ShopNode<Groups> {
     ) -> ShardReply {
         loop {
             let reply = self.call_leader(cx, CONFIGURATION_SHARD, make_request(), self.deadline());
-            // The request may fail immediately, so pause before retrying.
+            // The request may fail immediately. Pause before retrying, to avoid a busy loop.
             match reply.await {
                 Ok(reply) => return reply,
                 Err(_) => sleep(RETRY_INTERVAL).await,
@@ -114,8 +114,8 @@ impl ShopNode<Groups> {
     fn broadcast_joined(&self, cx: &Context, acked_lengths: &AckedLengths) {
         let leader = self.replicas().leader(cx, CONFIGURATION_SHARD);
         if leader.is_none_or(|leader| *leader != *cx.id()) {
-            // This node is not the leader, so discard the acknowledgements. They could be stale when this node next
-            // becomes leader, because a peer that restarts in the meantime forgets the list.
+            // This node is not the leader, so discard the acknowledgements. They could be stale by the time this node
+            // becomes leader, because a peer forgets the list when it restarts.
             acked_lengths.borrow_mut().clear();
             return;
         }

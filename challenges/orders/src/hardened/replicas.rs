@@ -9,8 +9,9 @@ use crate::hardened::shop::{Command, Order, OrderForm, Output, Shard, ShardId};
 
 /// The shard replicas on one node.
 pub(crate) trait Replicas: 'static {
-    /// Executes a command on all replicas of a shard. Returns a receiver for the command's output, or `None` if this
-    /// node does not lead the shard. The receiver yields an error if this node cannot determine the command's outcome.
+    /// Proposes a command, which all replicas of the shard will execute once it is committed. Returns a receiver for
+    /// the command's output, or `None` if this node does not lead the shard. The receiver yields an error if this node
+    /// cannot determine the command's outcome.
     fn propose(
         &self,
         cx: &Context,
@@ -22,7 +23,8 @@ pub(crate) trait Replicas: 'static {
     /// node does not lead the shard.
     fn read(&self, cx: &Context, shard: ShardId) -> Option<oneshot::Receiver<()>>;
 
-    /// Calls `view` with the local state of a shard. Returns `None` if this node does not hold a replica.
+    /// Passes the local state of a shard to a closure, and returns the closure's result. Returns `None` if this node
+    /// does not hold a replica.
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T>;
 
     /// Looks up an order by its ID in the local replica of `shard`. That shard must be the order's *home shard*, which
@@ -45,7 +47,7 @@ pub(crate) trait Replicas: 'static {
     /// Returns the leader of a shard, as far as this node knows.
     fn leader(&self, cx: &Context, shard: ShardId) -> Option<NodeId>;
 
-    /// Records that `leader` did not reply to a request for `shard`.
+    /// Records that the shard's leader did not reply to a request and may be down.
     fn suspect_leader(&self, _shard: ShardId, _leader: &NodeId) {}
 
     /// Returns the open orders in the shards that this node leads. An order is *open* until its two-phase commit has

@@ -7,8 +7,9 @@
 
 use glomers::stable_hash;
 
-/// The number of points per member. With 128 points, the number of keys per member has a relative standard deviation of
-/// about 9% (1/√128). Fewer points increase the deviation, and more points cost memory.
+/// The number of points per member. With 128 points, a member's share of the keys typically deviates from the mean by
+/// about 9% (the relative standard deviation is 1/√128). Fewer points increase the deviation, and more points cost
+/// memory.
 pub const POINTS: u32 = 128;
 
 /// A ring of members, which are numbered from 0.
@@ -58,9 +59,9 @@ impl Ring {
     }
 }
 
-/// Hashes a key with FNV-1a (`stable_hash`), followed by the MurmurHash3 finalizer. The finalizer is needed because the
-/// FNV-1a hashes of similar names differ only in their low bits. Unlike the standard library's hasher, this function
-/// gives the same result in every build.
+/// Hashes a key with FNV-1a (`stable_hash`), and then applies the MurmurHash3 finalizer. The finalizer is needed
+/// because the FNV-1a hashes of similar names differ only in their low bits. Unlike the standard library's hasher, this
+/// function gives the same result in every build.
 fn hash(key: &str) -> u64 {
     let mut hash = stable_hash(key.as_bytes());
     for factor in [0xff51_afd7_ed55_8ccd, 0xc4ce_b9fe_1a85_ec53] {

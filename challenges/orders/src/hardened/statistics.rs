@@ -20,7 +20,7 @@ use crate::hardened::shop::{Product, Shard, ShardId};
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long to wait for an acknowledgement. This timeout must exceed the round-trip time, or else every round would
-/// resend the same sales. A generous timeout is cheap: its only cost is that more RPCs stay pending during a partition.
+/// resend the same sales. A long timeout is cheap: its only cost is that more RPCs stay pending during a partition.
 pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The sales of a product.
@@ -32,7 +32,7 @@ pub struct Sales {
     pub sold: u64,
 }
 
-/// Sales by product.
+/// Maps each product's name to its sales.
 type SalesByProduct = BTreeMap<String, Sales>;
 
 /// A sales update: `{"type": "sales", "sales": {"p3": {"orders": 5, "sold": 9}}}`.
@@ -56,8 +56,8 @@ pub(crate) struct Statistics {
 }
 
 impl Statistics {
-    /// Returns the latest sales of `product` that this node has received from other nodes. This is meant for products
-    /// whose shard has no replica on this node.
+    /// Returns the latest statistics for `product` that this node has received from other nodes. Use this method if
+    /// this node has no replica of the product's shard.
     pub(crate) fn sales(&self, product: &str) -> Option<Sales> {
         self.received_sales.borrow().get(product).copied()
     }

@@ -21,6 +21,8 @@ impl<R: Replicas> ShopNode<R> {
     /// as a timeout.
     pub(crate) async fn sell_parts(&self, cx: &Context, form: &OrderForm) -> Result<bool> {
         let deadline = self.deadline();
+        // Each part becomes a separate order. The part's shard is that order's *home* (the shard that records the
+        // decision). No other shard is involved, so `Begin` accepts or rejects the part immediately.
         let sell_command = |(shard, quantities): &(ShardId, Quantities)| {
             let part = OrderForm {
                 order: format!("{}, part {shard}", form.order),

@@ -1,5 +1,5 @@
-//! Runs strategies for the orders workload against the *adversary*, a nemesis that watches the run and attacks the
-//! leader.
+//! Tests how the shop's replication strategies withstand the *adversary*, a nemesis that watches the run and attacks
+//! the leader.
 
 use eddy_bench::simulation::{FaultKind, Swarm};
 
@@ -7,11 +7,12 @@ use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_a
 use crate::cluster::Strategy;
 use crate::swarm::{has_sold_nothing, run, swarm};
 
-/// Asserts that the adversary causes no anomaly in any run of `swarm`, a generator of random test configurations.
+/// Asserts that the adversary causes no anomaly in any run. `swarm` generates a random configuration for each run.
 ///
-/// A severe attack can block all orders. A run that sells nothing is *vacuous*: the checker has nothing to check, and
-/// the run passes.
+/// A severe attack can block all orders. A run that sells nothing is *vacuous*: it leaves nothing to check, so it is
+/// skipped.
 fn assert_strategy_survives(swarm: Swarm, strategy: Strategy) {
+    // `BetweenNodes` declares that the nodes exchange messages, so the adversary is expected to drop some of them.
     assert_survives_unless_vacuous(swarm, Traffic::BetweenNodes, has_sold_nothing, |config| {
         run(config, strategy)
     });
@@ -32,7 +33,8 @@ fn one_node_strategy_survives_adversary_without_kills() {
     assert_strategy_survives(swarm().without(&[FaultKind::Kill]), Strategy::OneNode);
 }
 
-/// In the bully strategy, the node with the highest ID becomes the primary.
+/// In the bully strategy, the reachable node with the highest ID becomes the leader. Each side of a partition therefore
+/// elects its own leader.
 #[test]
 fn adversary_finds_split_brain_in_bully_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);

@@ -19,8 +19,7 @@ pub const LATENCY: Duration = ms(10);
 /// The duration of a disk sync.
 pub const SYNC_TIME: Duration = ms(1);
 
-/// Returns a node factory. The nodes keep their Raft logs on `disks`. They keep their *archives*, which hold old
-/// orders, in new in-memory files.
+/// Returns a node factory. The nodes keep their Raft logs on `disks`. They archive old orders to in-memory files.
 pub fn node_factory(
     strategy: Strategy,
     options: Options,
@@ -29,7 +28,7 @@ pub fn node_factory(
     node_factory_with_files(strategy, options, disks, MemoryFiles::new(SYNC_TIME))
 }
 
-/// Like `node_factory`, but the nodes keep their archives in `files`.
+/// Like `node_factory`, but the nodes archive old orders to `files`.
 pub fn node_factory_with_files(
     strategy: Strategy,
     options: Options,

@@ -109,9 +109,12 @@ fn order_latency_is_four_hops_within_a_shard_and_eight_across_shards() {
     });
 }
 
-/// For every four hops, an order needs two disk syncs: one at the leader and one at a follower. Each sync may first
-/// wait for the previous sync, so the test allows one `SYNC_TIME` per hop. A client request may also wait behind
-/// another message to the same node, because the test harness delivers one message at a time.
+/// For every four hops, an order needs two disk syncs: one at the leader and one at a follower. Each sync may have to
+/// wait for an earlier sync to finish, so it can take up to twice `SYNC_TIME`. The test therefore allows four times
+/// `SYNC_TIME` for every four hops.
+///
+/// The simulated network delivers one message at a time to each node, so a client request may also wait behind another
+/// message. `LOAD_ALLOWANCE` covers that wait.
 #[test]
 fn load_and_disk_syncs_add_little_latency() {
     for_seeds(2, |seed| {

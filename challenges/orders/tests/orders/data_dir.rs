@@ -2,9 +2,9 @@
 //! directory lock. The directory holds the Raft log and the *archive*, which stores the orders that were evicted from
 //! memory.
 //!
-//! `DataDir::from_earlier_release` copies a fixture, which these tests call the *legacy* directory. Its Raft log
-//! consists of one snapshot. In the fixture, product `p` was restocked with 10 items, and then order `o1` bought one
-//! item. Order `o1` is in the archive.
+//! `DataDir::from_earlier_release` creates a *legacy* directory by copying a fixture. The fixture's Raft log consists
+//! of one snapshot. In that snapshot, product `p` has 9 items in stock: it was restocked with 10, and order `o1` bought
+//! one. Order `o1` is in the archive.
 
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
@@ -36,7 +36,7 @@ fn status_and_stock_requests() -> [Value; 2] {
 }
 
 /// `assert_no_silent_data_loss` corrupts the directory in many ways, one at a time. Each time, the node must either
-/// give the correct replies or refuse to start. The method returns the correct replies.
+/// refuse to start or give the same replies as with intact files. The method returns those replies.
 #[test]
 fn corruption_of_legacy_directory_causes_no_silent_data_loss() {
     let replies = DataDir::from_earlier_release(single_shard_node)
@@ -67,7 +67,7 @@ fn crash_leftovers_are_removed_only_if_the_node_starts() {
         .expect("a log")
         .extend(b"RAF");
 
-    // If another archive file is damaged, the node refuses to start and must not change any file.
+    // Also damage a complete archive file. The node must now refuse to start, and must not change any file.
     let mut damaged_files = files_after_crash.clone();
     damaged_files.get_mut("archive-1").expect("an archive")[0] ^= 1;
     dir.set_files(&damaged_files);
@@ -133,8 +133,8 @@ fn overflowing_quantities_are_rejected_without_effect() {
         restock("r2", 1),
         order("o1", json!([["p", u64::MAX], ["p", 1]])),
         order("o2", json!([["p", 5]])),
-        // Order `o2` reduced the stock, so this restock would not overflow the stock. It is rejected anyway, because
-        // the total number of items ever stocked would overflow, and so could the number of items sold.
+        // Order `o2` reduced the stock, so one more item would fit. This restock is still rejected, because the
+        // all-time total of restocked items would overflow. The count of sold items could then overflow too.
         restock("r3", 1),
         // A retry of `r1` succeeds and has no effect.
         restock("r1", u64::MAX),

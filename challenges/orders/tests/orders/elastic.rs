@@ -19,12 +19,12 @@ const NODES: usize = 7;
 /// node.
 const LOAD_END: Duration = secs(24);
 
-/// The two kills, as (node index, time) pairs. At least one of the eight shards has replicas on both nodes. To keep its
-/// quorum, that shard must replace its replica on node 0 before node 1 is killed.
+/// The two nodes to kill, as (node index, kill time) pairs. At least one of the eight shards has replicas on both
+/// nodes. To keep its quorum, that shard must replace its replica on node 0 before node 1 is killed.
 const KILLS: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
 
-/// Runs a cluster with the kills in `KILLS`. An unresponsive node is replaced after `replace_after`, or never if that
-/// is `None`.
+/// Runs a cluster and kills the nodes listed in `KILLS`. An unresponsive node is replaced after `replace_after`. If
+/// `replace_after` is `None`, no node is replaced.
 fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
     let options = Options {
         spares: 2,
@@ -97,7 +97,7 @@ fn successively_killed_nodes_are_replaced() {
 }
 
 /// This is the control for the previous test: the same kills, but no node is replaced. The run stays safe, but more
-/// than 5% of the later operations do not succeed.
+/// than 5% of the operations after the second kill do not succeed.
 #[test]
 fn second_failure_makes_shards_unavailable_without_replacement() {
     let run = run(eddy_bench::seed::Seed(1), None);
@@ -128,8 +128,8 @@ fn replaced_node_replies_correctly_after_reconnecting() {
     });
 }
 
-/// Returns the number of nodes that hold a replica between `from` and `to`. A node counts if it sends `append_entries`
-/// messages or replies in that period.
+/// Returns the number of nodes that hold a replica between `from` and `to`. A node is counted if it sends an
+/// `append_entries` request or response during that period.
 fn replica_node_count(run: &Run, from: Duration, to: Duration) -> usize {
     let run_start = run.journal().origin();
     let replication_events = run.journal().events().iter().filter(|event| {
@@ -143,8 +143,8 @@ fn replica_node_count(run: &Run, from: Duration, to: Duration) -> usize {
     senders.len()
 }
 
-/// The cluster starts with five nodes, and three spares join at intervals of 4 s. Moving a replica away from a shard's
-/// leader causes an election, so the latency bound leaves time for one election.
+/// The cluster starts with five nodes, and three spares join at intervals of 4 s. A shard must hold an election if its
+/// leader's replica moves to another node. The latency limit therefore allows for one election.
 #[test]
 fn shards_move_to_new_nodes_without_failed_operations() {
     for_seeds(2, |seed| {
@@ -168,8 +168,8 @@ fn shards_move_to_new_nodes_without_failed_operations() {
     });
 }
 
-/// The cluster stores a list of the nodes that have joined. That list must survive the kills, so that all eight nodes
-/// hold replicas in the end.
+/// The cluster stores a list of the nodes that have joined. That list must survive when nodes are killed. If it does,
+/// all eight nodes hold replicas at the end of the run.
 #[test]
 fn nodes_join_while_others_are_killed() {
     for_seeds(2, |seed| {

@@ -8,10 +8,10 @@ use raft::Disks;
 
 use crate::cluster::{Strategy, node_factory};
 
-/// The time that two nodes need to elect a leader for each shard.
+/// How long a two-node cluster takes to elect a leader for each shard.
 const ELECTION_TIME: std::time::Duration = ms(1500);
 
-/// Operations that add one item to the stock of product `p0` and of product `p1`, respectively.
+/// Two restock operations. The first adds one item of product `p0`, and the second adds one item of product `p1`.
 const RESTOCKS: [&str; 2] = [
     r#"restock {:restock "r0" :product "p0" :quantity 1}"#,
     r#"restock {:restock "r1" :product "p1" :quantity 1}"#,
@@ -45,8 +45,8 @@ fn last_item_is_sold_once_in_every_schedule() {
     exploration.assert_exhausted();
 }
 
-/// The customer orders two products from different shards, so the order needs a two-phase commit. The search tries
-/// killing a node at each point in both phases.
+/// A client orders two products from different shards, so the order needs a two-phase commit. The search tries killing
+/// a node at each point in both phases.
 #[test]
 fn order_is_atomic_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);

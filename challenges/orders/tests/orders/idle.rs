@@ -1,5 +1,5 @@
 //! Tests the archiving of idle orders. An order is *idle* if no request has used it for a while. A node moves idle
-//! orders from memory to an archive on disk, and restores them on request.
+//! orders from memory to an archive on disk, and loads an order again when a request needs it.
 
 use eddy_bench::nemesis::{Fault, Kill};
 use eddy_bench::net::Latency;
@@ -25,8 +25,8 @@ impl Storage {
         }
     }
 
-    /// Returns a cluster that uses this storage. Its nodes compact their logs early, and treat an order as idle after
-    /// half a second.
+    /// Returns a simulated cluster that uses this storage. The nodes compact their Raft logs more often than usual, and
+    /// treat an order as idle after half a second.
     fn simulation(&self, seed: impl Into<eddy_bench::seed::Seed>, nodes: usize) -> Simulation {
         let options = Options {
             idle: ms(500),
@@ -57,7 +57,7 @@ fn count_orders(run: &Run) -> usize {
 }
 
 /// A snapshot contains only the records that were in memory, so a small snapshot shows that most orders were archived.
-/// At the end, the workload requests every order from every node. The nodes must read their archives to answer.
+/// At the end of the run, the clients ask every node for every order, which forces the nodes to read their archives.
 #[test]
 fn idle_orders_are_archived_and_restored_on_request() {
     let storage = Storage::new();
@@ -84,8 +84,8 @@ fn idle_orders_are_archived_and_restored_on_request() {
     assert!(storage.files.reads() > 0, "nothing was read");
 }
 
-/// Nodes are killed while they write archive files and rewrite logs. A restarted node must then catch up on log entries
-/// that the other nodes have already compacted into snapshots and archives.
+/// The nemesis kills nodes while they are writing archive files and compacting their Raft logs. A restarted node must
+/// then catch up, although the other nodes have already compacted the log entries that it missed.
 #[test]
 fn archived_orders_survive_kills() {
     for_seeds(2, |seed| {

@@ -21,8 +21,8 @@ fn reply(request: &Value, answer: Value) -> Value {
 }
 
 /// The node under test is n1, which has just restarted. The test plays the role of n0, the current primary. The nodes
-/// elect their primary with the Bully algorithm, which can cause split brain during a partition. This test has no
-/// partition, so no command may be lost.
+/// elect their primary with the Bully algorithm. During a partition, that algorithm can cause split brain and lose
+/// commands. This test has no partition, so every acknowledged command must survive.
 #[test]
 fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     let make_node = |cx: &_| Orders::bully(cx, &Options::default());
@@ -31,7 +31,7 @@ fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     let state = json!({"state": [version, Shard::new(0)]});
 
     // n1 requests a copy of the state twice: once when it starts, and again when it gets a command from an unknown
-    // epoch. An epoch is like a term in Raft.
+    // epoch. An epoch is like a term in Raft. In replication messages, the field `primary` names the kind of request.
     let first_copy_request = next_matching_message(&mut n1, |body| body["primary"] == "copy");
     let command = json!({"restock": {"restock": "r0", "product": "q", "quantity": 0}});
     n1.send(

@@ -7,7 +7,7 @@ mod cluster;
 mod cost;
 mod data_dir;
 mod elastic;
-mod every_order;
+mod every_order; // Exhaustive search over all orderings of events.
 mod idle;
 mod late_reply;
 mod on_disk;

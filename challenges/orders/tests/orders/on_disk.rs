@@ -24,7 +24,7 @@ pub struct ShardSummary {
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum NodeRecord {
-    /// The numbers of the archive files, which hold old orders.
+    /// The numeric IDs of the archive files. These files hold old orders.
     Archive(#[allow(dead_code, reason = "the tests read only the `Group` variant")] Vec<u64>),
     /// A change to the persistent state of a shard's Raft group.
     Group(ShardId, Record<Command>),

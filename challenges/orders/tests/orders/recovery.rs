@@ -15,8 +15,8 @@ use crate::support::disk_loss::{
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
-    // The node archives old orders in files. A disk loss also destroys those files, so give the node empty files on
-    // every start.
+    // In the disk-loss tests, the node loses its disk on every restart. The disk would also hold the node's archive of
+    // old orders, so start with an empty set of archive files.
     let storage = || Ok((disk, MemoryFiles::default().of(cx.id())));
     Strategy::Sharded.node(cx, storage, &Options::default())
 }
@@ -28,9 +28,9 @@ fn load() -> Load {
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
     let bounds = Bounds {
-        // The maximum time from the end of an outage until every node serves requests again.
+        // After an outage ends, every node must serve requests within this time.
         recovery: secs(3),
-        // The maximum time until a majority serves requests while the other nodes are down or unreachable.
+        // If a minority of the nodes is down or cut off, the majority must serve requests within this time.
         failover: secs(5),
     };
     let cluster = |seed| cluster_with_size(3, seed, Strategy::Sharded, Options::default());

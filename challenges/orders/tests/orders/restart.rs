@@ -7,12 +7,13 @@ use raft::Disks;
 use crate::cluster::{SYNC_TIME, Strategy, load, node_factory};
 use crate::on_disk::{ShardSummary, read_log};
 
-/// A node's log file begins with a snapshot of each shard, and omits the entries that those snapshots cover. A
-/// restarted node therefore replays only newer entries.
+/// A node's log file begins with a snapshot of each shard (a group of products). The file omits the entries that those
+/// snapshots cover. A restarted node therefore replays only newer entries.
 #[test]
 fn restart_replays_only_post_snapshot_entries() {
     let disks = Disks::new(SYNC_TIME);
     let options = Options {
+        // Lower the size threshold for compacting the log, so that the nodes take snapshots during the run.
         log_bytes_min: 20_000,
         ..Options::default()
     };
@@ -23,6 +24,7 @@ fn restart_replays_only_post_snapshot_entries() {
     for node in ["n0", "n1", "n2"] {
         let shards = read_log(&disks, node);
         eprintln!("{node}: {shards:?}");
+        // By default, there are 8 shards.
         assert_eq!(shards.len(), 8);
         let sum = |count: fn(&ShardSummary) -> u64| shards.values().map(count).sum::<u64>();
         let (covered_entries, covered_entries_in_log, newer_entries) = (

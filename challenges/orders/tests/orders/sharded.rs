@@ -1,5 +1,5 @@
-//! Tests the sharded strategy under each kind of fault. No product may be oversold, and no order may be lost or get two
-//! decisions.
+//! Tests the sharded strategy under each kind of fault. No product may be oversold, no order may be lost, and no order
+//! may be both accepted and rejected.
 
 use std::time::Duration;
 
@@ -65,7 +65,7 @@ fn lost_and_duplicated_messages_preserve_stock_and_orders() {
 }
 
 /// An idle shard *sleeps*: it pauses its heartbeats and timers. Under this light load, most of the 32 shards sleep most
-/// of the time, so a shard may be asleep while its leader is dead.
+/// of the time, so a kill can hit the leader of a sleeping shard.
 #[test]
 fn sleeping_shards_survive_kills() {
     for_seeds(2, |seed| {
@@ -81,8 +81,8 @@ fn sleeping_shards_survive_kills() {
     });
 }
 
-/// The first request that finds the node dead starts elections in all of its sleeping shards. Later requests therefore
-/// do not have to wait for an election.
+/// The test kills a node that leads several sleeping shards. As soon as one request detects the failure, all of these
+/// shards elect new leaders. Later requests therefore do not have to wait for an election.
 #[test]
 fn sleeping_shards_fail_over_together() {
     for_seeds(2, |seed| {
@@ -107,7 +107,8 @@ fn sleeping_shards_fail_over_together() {
     });
 }
 
-/// New leaders take over the dead node's shards. Requests to the live nodes wait for the failover and then succeed.
+/// When a node is killed, new leaders take over its shards. Requests to the live nodes wait for the failover and then
+/// succeed.
 #[test]
 fn single_node_failure_delays_orders_by_under_three_seconds() {
     for_seeds(2, |seed| {

@@ -24,8 +24,8 @@ fn anomalies(run: &Run) -> BTreeSet<String> {
         .collect()
 }
 
-/// Injects a fault into runs with three different seeds, and returns the kinds of anomalies found. Also prints the
-/// checker's explanations.
+/// Runs `strategy` under `fault` three times, with different seeds, and returns the kinds of anomalies found. Also
+/// prints the checker's explanations.
 fn anomalies_with_fault(strategy: Strategy, fault: fn() -> Schedule) -> BTreeSet<String> {
     let mut all_anomalies = BTreeSet::new();
     for seed in 0..3 {
@@ -135,8 +135,9 @@ fn one_log_strategy_sends_nearly_all_messages_through_one_node() {
     assert!(shares[0] > 0.95 && shares[1] < 0.6, "{shares:?}");
 }
 
-/// The `leak` anomaly means that stock disappeared without an accepted order. It occurs even without faults: if one
-/// shard is out of stock, the order is rejected, but the other shards still sell their parts of that order.
+/// The `leak` anomaly means that stock disappeared without an accepted order. With `Strategy::Parts`, it occurs even
+/// without faults. If one shard is out of stock, the order is rejected, but the other shards still sell their parts of
+/// that order.
 #[test]
 fn parts_strategy_sells_partial_orders() {
     let run = cluster(1, Strategy::Parts, Options::default()).run(load());
@@ -144,8 +145,8 @@ fn parts_strategy_sells_partial_orders() {
     eprintln!("{}", run.results().explanation().unwrap_or_default());
 }
 
-/// The stock is one tea and one cup, and two orders each ask for both items. With some seeds, one order reserves the
-/// tea while the other reserves the cup, so both orders are rejected.
+/// The shop has two items in stock: one `tea` and one `cup`. Two concurrent orders each ask for both items. With some
+/// seeds, one order reserves the tea while the other reserves the cup, so both orders are rejected.
 #[test]
 fn competing_orders_can_both_be_rejected() {
     let order_lines = r#""lines": [["tea", 1], ["cup", 1]]"#;

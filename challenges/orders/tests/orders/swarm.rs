@@ -18,9 +18,14 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-/// Runs a strategy with random options. The size limit of the Raft log is low, so snapshots are frequent. Idle orders
-/// are soon evicted from memory. A crash discards any writes that were not synced to disk. Up to two spare nodes join
-/// during the run. In half of the runs, the cluster replaces unresponsive nodes, even if they are merely slow.
+/// Runs a cluster that uses `strategy`. The nodes' options are random:
+///
+/// - The Raft log is compacted while it is still small, so snapshots are frequent.
+/// - Orders that receive no requests are soon evicted from memory.
+/// - Up to two spare nodes join the cluster during the run.
+/// - In half of the runs, the cluster replaces unresponsive nodes, even if they are merely slow.
+///
+/// A crash discards any writes that were not synced to disk.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let mut rng = config.rng();
     let sync_time = ms(rng.random_range(0..10));
@@ -57,8 +62,8 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
 fn random_faults_preserve_stock_and_orders() {
     swarm().for_each(10, |config| {
         let run = run(config, Strategy::Sharded);
-        // If nodes are killed twice per second, a two-node cluster may never complete a sale. Such a run has nothing to
-        // check.
+        // Frequent kills (two per second) can keep a two-node cluster from completing any sale. Such a run has nothing
+        // to check, so skip it. An aborted run is never skipped.
         let is_checkable = config.nodes > 2 || run.failure().is_some() || !has_sold_nothing(&run);
         if is_checkable {
             run.assert_safe();

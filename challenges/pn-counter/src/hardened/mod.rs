@@ -1,10 +1,12 @@
 //! Step 5 of the lesson, the final solution: a delta-state CRDT. A node sends a peer only the state that the peer
 //! lacks.
 //!
-//! An *origin* is one incarnation of a node, so a node becomes a new origin whenever it restarts. Each origin has its
-//! own *total*, which is the sum of its clients' additions. The counter is the sum of all totals. A total has a single
-//! writer, so its latest version supersedes its earlier versions. Lost, duplicated or reordered messages therefore do
-//! no harm. The [`dissemination`] crate relays the totals through a hub node in periodic gossip rounds.
+//! An *origin* is one incarnation of a node, so a node becomes a new origin whenever it restarts. An origin's *total*
+//! is the sum of the additions that it has received from clients. The counter is the sum of all totals. A total has a
+//! single writer, so its latest version supersedes its earlier versions. Lost, duplicated or reordered messages
+//! therefore do no harm.
+//!
+//! The [`dissemination`] crate spreads the totals in periodic gossip rounds. One node acts as a hub and relays them.
 
 use std::collections::BTreeMap;
 
@@ -16,9 +18,10 @@ use crate::steps::node::{Step, StepNode, try_into_i64};
 /// The sum of the additions that one origin has accepted.
 ///
 /// The classic PN-Counter keeps separate sums for increments and decrements. Both sums only grow, so a larger value is
-/// always a newer value. This counter instead keeps one total per origin, and uses the sequence numbers of the
-/// `dissemination` crate to identify the newest version. A total has 128 bits, so that 64-bit additions cannot overflow
-/// it.
+/// always a newer value. A `Total` combines the two sums, so it can also decrease. The newest version is instead
+/// identified by its sequence number, which the `dissemination` crate assigns.
+///
+/// A total has 128 bits, so that 64-bit additions cannot overflow it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Total(i128);
@@ -33,7 +36,7 @@ impl Item for Total {
 }
 
 /// The interval between gossip rounds. With a network latency of 100 ms, an addition reaches all nodes within 0.7 s.
-/// Even if a partition forces totals to travel along a chain of nodes, the median time is under a second.
+/// Even if a partition forces totals to travel along a chain of nodes, the median delay is under a second.
 /// `challenges/g-set/DESIGN.md` explains how this interval was chosen.
 pub const ROUND: Duration = Duration::from_millis(400);
 

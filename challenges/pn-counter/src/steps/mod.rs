@@ -6,6 +6,7 @@ pub mod node;
 pub mod retry;
 pub mod totals;
 
+// These two re-exports are kept for backward compatibility.
 #[doc(hidden)]
 pub use crate::hardened as rounds;
 

@@ -25,8 +25,8 @@ pub trait Step: 'static {
     /// Panics if the counter does not fit in 64 bits.
     fn value(&self) -> i64;
 
-    /// Returns the counter as a 128-bit integer. The default calls [`value`](Self::value). Override it to support
-    /// values beyond 64 bits.
+    /// Returns the counter as a 128-bit integer. The default implementation calls [`value`](Self::value). Override this
+    /// method to support values beyond 64 bits.
     fn wide_value(&self) -> i128 {
         self.value().into()
     }
@@ -78,7 +78,7 @@ pub enum Reply {
     AddOk {},
     /// This node's current value of the counter.
     ReadOk {
-        /// The sum of all adds that this node has seen.
+        /// The sum of all additions that this node has seen.
         value: i64,
     },
     /// Acknowledges a message from another node, if that node expects a reply.

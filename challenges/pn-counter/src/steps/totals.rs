@@ -1,7 +1,7 @@
 //! Step 3 of the lesson: each node periodically sends its *total*, the sum of its own clients' changes to the counter.
 //! A lost or duplicated message is harmless, because each total replaces the sender's previous total.
 //!
-//! **Wrong** if a node restarts: its total starts again from zero, and overwrites the total that its peers had stored.
+//! **Wrong**: if a node restarts, its total starts again from zero and overwrites the old total on its peers.
 
 use std::collections::BTreeMap;
 

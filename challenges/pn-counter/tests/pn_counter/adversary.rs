@@ -1,5 +1,6 @@
 //! Tests the final solution and the lesson's earlier solutions (its *steps*) against the adversary. The adversary is a
-//! nemesis that watches the traffic and attacks whichever node appears to be the leader.
+//! nemesis that watches the traffic and attacks the node that looks most like a leader, even in a leaderless protocol
+//! like this one.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
@@ -10,6 +11,7 @@ use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
 /// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
 /// protocol has no elections to wait for.
 fn swarm() -> Swarm {
+    // Clients send requests for 6 s, and the last second is free of faults.
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
 

@@ -109,9 +109,8 @@ fn paused_node_catches_up() {
     });
 }
 
-/// A node replicates its adds in rounds, at intervals of `ROUND`. A kill may therefore lose the adds that the node
-/// accepted after its latest round. Every earlier add is counted exactly once, even if the node accepts more adds after
-/// its restart.
+/// A node replicates its adds once per `ROUND`. A kill may therefore lose the adds that the node has accepted since it
+/// last replicated. Every earlier add is counted exactly once, even if the node accepts more adds after its restart.
 #[test]
 fn kill_loses_only_adds_that_were_not_yet_replicated() {
     for_each_seed(|seed| {

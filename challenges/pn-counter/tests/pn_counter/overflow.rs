@@ -68,7 +68,7 @@ fn read_fails_while_the_sum_overflows_but_no_add_is_lost() {
     assert_eq!(read(&mut n1)["value"], -3);
 }
 
-/// `Changes` is a simpler node that sends each delta to its peers, and stores only the sum.
+/// `Changes` is a simpler counter than `PnCounter`. It sends each delta to its peers, and stores only the sum.
 #[test]
 fn delta_based_node_rejects_an_add_that_would_overflow() {
     let make_node = |_: &_| StepNode(Changes::default());

@@ -1,4 +1,4 @@
-//! Tests recovery from outages. `DESIGN.md` documents the time bounds.
+//! Tests that the cluster recovers from outages within the time bounds that `DESIGN.md` documents.
 
 use dissemination::Windows;
 use eddy_bench::simulation::{Load, Simulation, ms, secs};

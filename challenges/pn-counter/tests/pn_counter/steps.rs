@@ -1,6 +1,7 @@
 //! Tests which faults each step of the lesson survives, and how many messages the step sends.
 //!
-//! Each step is a `Strategy`. In order, the steps are `Changes`, `Retry`, `Totals`, `Simple` and `Rounds`.
+//! Each step is one implementation of the counter (a `Strategy`). In order, the steps are `Changes`, `Retry`, `Totals`,
+//! `Simple` and `Rounds`.
 
 use std::collections::BTreeSet;
 
@@ -68,7 +69,7 @@ fn restart_breaks_the_totals_step_but_not_later_steps() {
         {"at": 5, "do": "request", "node": "n0", "body": {"type": "add", "delta": 4}}
     "#;
     let values = |strategy| Vec::from_iter(final_values(script, strategy));
-    // The correct value is 3 + 4. With `Totals`, the restarted node forgets the 3.
+    // The correct value is 3 + 4. With `Totals`, the restarted node forgets the first add.
     assert_eq!(values(Strategy::Totals), [4]);
     assert_eq!(values(Strategy::Simple), [7]);
     assert_eq!(values(Strategy::Rounds), [7]);
@@ -78,7 +79,7 @@ fn run_partitioned(seed: Seed, strategy: Strategy) -> Run {
     let run = cluster(seed, 5, strategy)
         .nemesis(Partition::halves().every(secs(5)))
         .run(load());
-    assert!(run.net().dropped > 0, "the partition never cut anything");
+    assert!(run.net().dropped > 0, "the partition dropped no messages");
     run
 }
 

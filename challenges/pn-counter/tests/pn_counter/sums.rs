@@ -1,5 +1,5 @@
-//! Checks the counter values that reads return. These checks go beyond the standard pn-counter checker, which looks
-//! only at the final reads and does not allow for killed nodes.
+//! Checks the counter values that reads return. The standard pn-counter checker is not enough: it looks only at the
+//! final reads, and it does not account for killed nodes.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -16,7 +16,8 @@ fn int_value(op: &Operation) -> i128 {
     op.value.as_int().expect("an integer").into()
 }
 
-/// Returns an `(invocation, completion)` pair for each completed operation whose function is `f`, such as `add`.
+/// Returns an `(invocation, completion)` pair for each completed operation of one kind. `f` names the kind, such as
+/// `add`.
 fn completed_ops<'a>(
     run: &'a Run,
     f: &'a str,
@@ -42,7 +43,7 @@ pub fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration
         for (add, ack) in successful_ops(run, "add").filter(|(add, _)| add.index < completion.index)
         {
             let delta = int_value(add);
-            // An add that is not required may or may not be included in the read, so it only widens the bounds.
+            // An add is optional if it was acknowledged too late. An optional add only widens the bounds.
             let is_required = ack.time + lag <= read.time;
             lower_bound += if is_required { delta } else { delta.min(0) };
             upper_bound += if is_required { delta } else { delta.max(0) };
@@ -57,17 +58,17 @@ pub fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration
     assert!(checked_count > 100, "{checked_count} reads are too few");
 }
 
-/// Asserts that all final reads return the same value, and that this value includes every acknowledged add, with one
-/// exception. The killed node may lose the adds that it acknowledged within `loss_window` before the kill. The run must
-/// contain exactly one kill.
+/// Checks a run that contains exactly one kill. The killed node may lose the adds that it acknowledged within
+/// `loss_window` before the kill. All final reads must return the same value, and that value must include all other
+/// acknowledged adds.
 pub fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
     let (killed_node, kill_time) = find_kill(run);
     let is_on_killed_node = |op: &Operation| match op.process {
         Process::Client(process) => process as usize % NODES == killed_node,
         _ => false,
     };
-    // The adds *at risk* are those that the killed node may have lost. The list starts with a dummy add of 0. The dummy
-    // makes the second loop below also accept the sum in which all adds at risk are lost.
+    // `adds_at_risk` lists the adds that the killed node may have lost. It starts with a dummy add of 0, which covers
+    // the case where the node lost all of them.
     let (mut surviving_sum, mut adds_at_risk) = (0, vec![0]);
     for (add, ack) in successful_ops(run, "add") {
         if is_on_killed_node(add) && ack.time <= kill_time && ack.time + loss_window > kill_time {
@@ -82,7 +83,7 @@ pub fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
         surviving_sum += delta;
         acceptable_sums.insert(surviving_sum);
     }
-    // An add without a reply may or may not have taken effect, so accept every sum both with and without it.
+    // An add without a reply may or may not have taken effect, so accept both possibilities.
     let indeterminate_adds =
         completed_ops(run, "add").filter(|(_, completion)| completion.kind == Kind::Info);
     for (add, _) in indeterminate_adds {

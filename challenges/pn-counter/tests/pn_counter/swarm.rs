@@ -6,8 +6,8 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use pn_counter::PnCounter;
 
-/// Returns a *swarm*, a generator of random test configurations. It injects every kind of fault except kills, because a
-/// killed node would lose the `add` operations that it has not replicated yet.
+/// Returns a *swarm*, a generator of random test configurations. The configurations include every kind of fault except
+/// killing a node. A killed node would lose the `add` operations that it has not replicated yet.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::PnCounter)
         .nodes(1..=9)

@@ -1,11 +1,12 @@
 //! Bootstraps a cluster. *Empty* servers (servers whose disks are empty) discover each other during the first pre-vote.
 //!
-//! The candidate holds back the replies to its pre-vote until all servers have reported an empty disk. It then records
-//! those servers and their disk IDs as the cluster's *founders*, and continues the election.
+//! The candidate waits until all servers have reported an empty disk, and meanwhile buffers their pre-vote replies. It
+//! then records those servers and their disk IDs as the cluster's *founders*, and continues the election.
 //!
 //! If some servers are unreachable, a quorum of empty servers may bootstrap without them. However, the members of that
-//! quorum must have started at about the same time. This rule prevents a second bootstrap: a server that was cut off
-//! during the first bootstrap is still empty, and could form a new cluster with a founder that has just lost its disk.
+//! quorum must have started at about the same time. This rule prevents a second bootstrap. A server that was cut off
+//! during the first bootstrap is still empty. Without the rule, it could form a new cluster with a founder that has
+//! just lost its disk.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,8 +15,8 @@ use glomers::NodeId;
 
 use super::state::{DiskId, Founders};
 
-/// The length of the start window, in multiples of `Bootstrap::interval` (about one round trip). Servers count as
-/// having started together if their start times differ by less than this window.
+/// Servers count as having started together if their start times differ by less than the *start window*. This constant
+/// is the window's length, in multiples of `Bootstrap::interval` (about one round trip).
 ///
 /// Before a quorum bootstraps without the remaining servers, it also waits for the length of the window. Suppose that a
 /// server has been cut off since its start, and that a founder later loses its disk. Because of the wait, the founder
@@ -25,12 +26,13 @@ use super::state::{DiskId, Founders};
 /// as having started together.
 const START_WINDOW_INTERVALS: u32 = 3;
 
-/// The lifetime of a report that a disk is empty, in multiples of `Bootstrap::interval`. An empty server retries its
-/// pre-vote well within this time, which renews the reports. If reports never expired, a server that was cut off during
-/// the bootstrap could count other servers as empty long after they had stored data.
+/// How long a report of an empty disk stays valid, in multiples of `Bootstrap::interval`. An empty server retries its
+/// pre-vote well within this time, and each retry renews the reports. If reports never expired, a server that was cut
+/// off during the bootstrap could count other servers as empty long after they had stored data.
 const EMPTY_REPORT_TTL_INTERVALS: u32 = 25;
 
-/// An empty server's view of the other empty servers. `P` is the type of a pre-vote reply.
+/// An empty server's view of the other empty servers. `P` is the type of a pre-vote reply. All times are measured from
+/// the start of the local server.
 pub(super) struct Bootstrap<P> {
     /// The number of servers in the cluster.
     cluster_size: usize,
@@ -73,7 +75,9 @@ impl<P> Bootstrap<P> {
     }
 
     /// Records a report that the disk of `server` is empty. `server` must have sent the report after the local server
-    /// got its current disk. `now` is the uptime of the local server, and `uptime` is the uptime of `server`.
+    /// got its current disk.
+    ///
+    /// `now` is the uptime of the local server, and `server_uptime` is the uptime of `server`.
     pub(super) fn record_empty_report(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
         let report = EmptyReport {
             received_at: now,

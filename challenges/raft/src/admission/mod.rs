@@ -51,20 +51,20 @@ pub trait Participant {
     /// Handles a message.
     fn step(&mut self, now: Duration, from: &NodeId, packet: Self::Packet);
 
-    /// Returns this server's state, for another server that is recovering from the loss of its disk.
+    /// Returns a report of this server's state. The report is sent to servers that are recovering from a lost disk.
     fn report(&self) -> Report;
 
     /// Becomes a follower in `term`. Called when this server has recovered from the loss of its disk.
     fn rejoin(&mut self, now: Duration, term: Term);
 
-    /// Returns a message's role in an election.
+    /// Returns the purpose that a message serves in an election.
     fn purpose(packet: &Self::Packet) -> Purpose;
 
     /// Returns a no-op message, which carries a note when there is nothing else to send.
     fn carrier() -> Self::Packet;
 }
 
-/// A message's role in an election.
+/// The purpose that a message serves in an election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
     /// Requests a pre-vote. Contains the end of the candidate's log.
@@ -92,10 +92,10 @@ pub struct Outbound<P> {
 
 /// The filter between a server and its network.
 ///
-/// The *driver* is the code that performs the server's I/O. It has the same contract as the driver of a
-/// [`Raft`](crate::Raft). Each *output* of the server consists of records to store and messages to send. The driver
-/// must store the admission [`state`](Self::state) together with the records, and make both durable before it sends the
-/// messages.
+/// The *driver* is the code that performs the server's I/O. It must follow the same rules as the driver of a
+/// [`Raft`](crate::Raft) server. Each *output* of the server consists of records to store and messages to send. The
+/// driver must store the admission [`state`](Self::state) together with the records, and make both durable before it
+/// sends the messages.
 pub struct Admission<S: Participant> {
     id: NodeId,
     initial_voters: Voters,
@@ -130,8 +130,9 @@ impl<S: Participant> Admission<S> {
         interval: Duration,
     ) -> Self {
         let state = stored_state.unwrap_or_else(|| {
-            // Admit the server at once in two cases. If its term is nonzero, it was a member under an earlier release,
-            // which stored no admission state. If it is the cluster's only voter, it has no other server to ask.
+            // Two kinds of servers are admitted at once. A server with a nonzero term was already a member under an
+            // older version of this code, which stored no admission state. A server that is the cluster's only voter
+            // has no other server to ask.
             let status = if server.report().term > 0 || initial_voters == [id.clone()] {
                 Status::founder(Founders::new())
             } else if initial_voters.contains(&id) {
@@ -167,8 +168,8 @@ impl<S: Participant> Admission<S> {
         matches!(self.state.status, Status::Member { .. })
     }
 
-    /// Returns the reason why the server cannot participate. Returns `None` if the server has been admitted or is only
-    /// waiting for an ordinary first election.
+    /// Returns the reason why the server is blocked from participating, or `None` if it is not blocked. A server that
+    /// is waiting for a normal bootstrap to finish does not count as blocked.
     pub fn blocked_reason(&self) -> Option<&'static str> {
         match self.state.status {
             Status::New => self
@@ -208,9 +209,9 @@ impl<S: Participant> Admission<S> {
             (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
                 server.step(now, from, packet);
             }
-            // The floor forbids this pre-vote, because the candidate's log is behind `floor.log`. Deliver the pre-vote
-            // anyway if this server's own log has reached `floor.log`. The server will then reject the pre-vote by
-            // itself, and the candidate may need the information in the reply.
+            // The floor forbids this pre-vote, because the candidate's log is behind `floor.log`. But if this server's
+            // own log has reached `floor.log`, the server will reject the pre-vote by itself, so delivery is safe. The
+            // candidate may need the reply in order to learn that it has been removed from the cluster.
             (Status::Member { floor, .. }, Purpose::PreVote(_))
                 if server.report().log >= floor.log =>
             {
@@ -270,8 +271,9 @@ impl<S: Participant> Admission<S> {
         outbound
     }
 
-    /// Returns those of the server's messages that may be sent, each with its note. Unlike [`output`](Self::output),
-    /// this method adds no roll calls or roll call responses, which must wait until the admission state is durable.
+    /// Returns the messages that the server is allowed to send, each with its note. Unlike [`output`](Self::output),
+    /// this method adds no roll calls or roll call responses, because they must wait until the admission state is
+    /// durable.
     pub fn filter(&self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let to_outbound = |(to, packet): (NodeId, S::Packet)| {
             let note = match &self.state.status {
@@ -283,8 +285,9 @@ impl<S: Participant> Admission<S> {
                 Status::Recovering => return None,
                 Status::Member { founders, floor } => {
                     let purpose = S::purpose(&packet);
-                    // Pre-votes always pass. A server needs them to learn that it has been removed from the cluster,
-                    // and to wake peers that have suspended their timers because the cluster was idle.
+                    // An admitted server may always request pre-votes. It needs them to learn that it has been removed
+                    // from the cluster. They also wake any peers that suspended their timers while the cluster was
+                    // idle.
                     if !floor.allows(purpose) && !matches!(purpose, Purpose::PreVote(_)) {
                         return None;
                     }
@@ -335,7 +338,8 @@ impl<S: Participant> Admission<S> {
                     self.roll_call.record_response(from, report);
                 }
             }
-            // Only an admitted server sends `Founders` or no note at all, so the cluster already exists.
+            // A message with a `Founders` note, or without any note, can only come from an admitted server. The cluster
+            // therefore already exists.
             Some(Note::Founders(_)) | None => {
                 self.begin_recovery();
                 self.uninformed_founders.remove(from);

@@ -1,7 +1,8 @@
 //! The messages of the admission protocol, which are called *notes*. A note is piggybacked on a regular Raft message.
 //!
 //! A server that starts with an empty disk must be *admitted* before it may vote or acknowledge entries. The admission
-//! protocol decides when that is safe.
+//! protocol decides when that is safe. Each disk has a random *disk ID*, which distinguishes it from the server's
+//! earlier disks.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +32,7 @@ pub enum Note {
         /// The sender's disk ID.
         disk: DiskId,
     },
-    /// The response to a roll call (the server answers "present").
+    /// The reply to a roll call. The name comes from answering "Present!"
     Present {
         /// The disk ID of the server that sent the roll call.
         caller: DiskId,
@@ -45,7 +46,7 @@ pub enum Note {
 pub struct Report {
     /// The latest term that the server has seen.
     pub term: Term,
-    /// The end of the server's log.
+    /// The term and index of the last entry in the server's log.
     pub log: LogEnd,
     /// The voters of the server's latest configuration.
     pub voters: Voters,

@@ -2,20 +2,21 @@
 //! sent. To find out what it may have promised, it polls the other servers of the cluster in a *roll call*.
 //!
 //! Let *T* be the highest term that any response reports. The recovering server needs responses from a quorum of other
-//! servers, and from the leader of *T*. It is then *admitted*, which means that it takes part in Raft again. The
-//! responding quorum overlaps every quorum that the server belonged to before it lost its disk. This has three
-//! consequences:
+//! servers, and from the leader of term *T*. The recovering server is then *admitted*, which means that it takes part
+//! in Raft again. The responding quorum overlaps every quorum that the server belonged to before it lost its disk. This
+//! has three consequences:
 //!
-//! - When the disk was lost, no term after *T* had a leader. So if the server acknowledged an entry that is committed,
-//!   or may still be committed, the leader of *T* has that entry. The server therefore votes only for candidates whose
-//!   logs are at least as up-to-date as that leader's log. This restriction is part of the server's [`Floor`].
-//! - No term after *T* + 1 had a candidate. A candidate in *T* + 2 would have needed pre-votes from a quorum that had
-//!   reached *T* + 1, and some response would then report that term. The server can therefore safely vote from term
-//!   *T* + 2 on.
+//! - At the time of the disk loss, no term after *T* had a leader. So the leader of *T* has every entry that the server
+//!   acknowledged, except for entries that can never be committed. The server therefore votes only for candidates whose
+//!   logs are at least as up-to-date as that leader's log. A [`Floor`] stores the server's voting restrictions.
+//! - No term after *T* + 1 had a candidate. A candidate in *T* + 2 would have needed pre-votes from a quorum of servers
+//!   in term *T* + 1. Some response would then report *T* + 1, but the highest reported term is *T*. The server can
+//!   therefore safely vote from term *T* + 2 on.
 //! - A server that has not responded may be a candidate in *T* + 1. The recovering server may have voted for that
 //!   candidate and then forgotten the vote. Such a vote is a promise to acknowledge no more entries in term *T*. The
-//!   recovering server keeps that promise by rejoining in *T* + 1, which deposes the leader of *T*. If all servers have
-//!   responded, there is no such candidate, and the server rejoins in *T*.
+//!   recovering server keeps that promise by rejoining in *T* + 1, which deposes the leader of *T*. If the voters are
+//!   still the initial voters and all of them have responded, there is no such candidate. The server then rejoins in
+//!   *T*.
 //!
 //! Sometimes the servers that still have their data are too few to elect a leader, for example in a two-server cluster.
 //! The recovering server then waits for responses from all servers instead.
@@ -34,8 +35,8 @@ pub(super) struct RollCall {
     /// Each server's latest response. `None` means that the responder has no state to report, because it is also
     /// waiting to be admitted.
     responses: BTreeMap<NodeId, Option<Report>>,
-    /// The servers that have sent any message to this server. Roll calls include them, because membership changes may
-    /// have removed all of the initial voters.
+    /// The servers that have sent any message to this server. A roll call polls these servers too, because the initial
+    /// voters may all have left the cluster.
     senders: BTreeSet<NodeId>,
     /// The time between two roll calls.
     interval: Duration,
@@ -101,16 +102,17 @@ impl RollCall {
         let has_responded = |voter: &NodeId| voter == id || self.responses.contains_key(voter);
         let all_responded = voters.iter().all(has_responded);
         let has_quorum_and_leader = has_quorum && leader_report.is_some();
-        // A quorum without a leader is not enough, because this server may itself have been the leader. Its last
-        // entries may then be in flight, so that no response shows them. They can still be committed: in a three-server
-        // cluster, a follower commits an entry as soon as it has stored that entry.
+        // Responses from a quorum are not enough if no leader has responded, because this server may itself have been
+        // the leader. Its last entries may then be in flight, so that no response shows them. Those entries can still
+        // be committed. In a three-server cluster, the leader and one follower form a majority, so this implementation
+        // lets a follower commit an entry as soon as it has stored the entry.
         if !(has_quorum_and_leader || all_responded && !has_quorum) {
             return None;
         }
 
         let (term, first_vote) = if has_quorum_and_leader && !voters.contains(id) {
-            // This server is not a voter in the leader's committed configuration, so no candidate can win with this
-            // server's vote.
+            // This server is not a voter in the leader's committed configuration, so its vote cannot help any candidate
+            // win.
             (term, term + 1)
         } else if all_responded && voters == initial_voters {
             (term, term + 2)

@@ -1,6 +1,6 @@
-//! The persistent admission state of a server. A server that starts with an empty disk must be *admitted* before it may
-//! vote or acknowledge entries. The server may have lost an earlier disk, and with it the record of its earlier votes
-//! and acknowledgments.
+//! The persistent admission state of a server. A server that starts with an empty disk must be *admitted* to the
+//! cluster before it can vote or acknowledge entries. The reason is that the server might have lost an earlier disk,
+//! and so might have forgotten its earlier votes and acknowledgments.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -29,7 +29,7 @@ impl fmt::Display for DiskId {
     }
 }
 
-/// The *founders* are the servers that bootstrapped the cluster. This maps each founder to its disk ID at that time.
+/// Maps each *founder* (a server that bootstrapped the cluster) to the ID of the disk that it had at bootstrap.
 pub type Founders = BTreeMap<NodeId, DiskId>;
 
 /// A server's admission state: the ID of its disk, and whether the server has been admitted with that disk.
@@ -45,8 +45,7 @@ pub struct AdmissionState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
-    /// The server's disk is empty, and it has heard only from servers whose disks are empty too. The server takes part
-    /// only in pre-votes.
+    /// The server has an empty disk, and so do all servers that it has heard from. It takes part only in pre-votes.
     New,
     /// The server's disk is empty, but the cluster already exists. The server does not take part in Raft at all.
     Recovering,
@@ -67,7 +66,7 @@ impl Status {
     }
 }
 
-/// The term and index of a log's last entry. A greater value means a more up-to-date log (§5.4.1).
+/// The term and index of a log's last entry. A greater value means a more up-to-date log (Raft paper, §5.4.1).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LogEnd {
     /// The term of the entry.
@@ -76,22 +75,21 @@ pub struct LogEnd {
     pub index: Index,
 }
 
-/// Restrictions on how a server may vote: a minimum term, and a minimum for how up-to-date the candidate's log must be.
-/// The restrictions keep the server from contradicting the votes and acknowledgments that it sent before it lost its
-/// disk.
+/// Two lower bounds that restrict a server's votes: one on the term, and one on the candidate's log. These restrictions
+/// keep the server from contradicting the votes and acknowledgments that it sent before it lost its disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Floor {
-    /// The lowest term in which the server may vote. It may already have voted in earlier terms, before it lost its
-    /// disk.
+    /// The lowest term in which the server is allowed to vote. Before it lost its disk, the server might have voted in
+    /// any lower term.
     pub first_vote: Term,
     /// The server votes only for a candidate whose log is at least this up-to-date. Such a log contains every committed
-    /// entry that the server may have acknowledged.
+    /// entry that the server might have acknowledged.
     pub log: LogEnd,
 }
 
 impl Floor {
-    /// Returns whether the restrictions allow an election message. `purpose` describes the message. The restrictions
-    /// also apply when the server is a candidate, because a candidate votes for itself.
+    /// Returns whether the restrictions allow the server to send a message with the given `purpose`. A candidate's
+    /// requests for votes are restricted too, because a candidate votes for itself.
     pub(super) fn allows(&self, purpose: Purpose) -> bool {
         match purpose {
             Purpose::PreVote(log) => log >= self.log,

@@ -34,9 +34,9 @@ impl FileDisk {
     ///
     /// # Errors
     ///
-    /// Returns [`ErrorKind::ResourceBusy`] if someone else holds the directory's lock and does not release it within
-    /// one second. Returns [`ErrorKind::NotFound`] if the log is missing from a directory that contains other files.
-    /// Any other error means that the directory or the log cannot be created or opened.
+    /// Returns [`ErrorKind::ResourceBusy`] if the directory is already locked and stays locked for one second. Returns
+    /// [`ErrorKind::NotFound`] if the log is missing from a directory that contains other files. Any other error means
+    /// that the directory or the log cannot be created or opened.
     pub fn open(data_dir: &Path, node: &str) -> io::Result<Self> {
         let dir = NodeDir::lock(data_dir.join(escape_node_id(node)))?;
         let path = dir.path().join("raft.log");
@@ -98,10 +98,10 @@ impl Disk for FileDisk {
     fn synced_length(&self) -> io::Result<u64> {
         match self.dir.synced_length()? {
             Some(length) => Ok(length),
-            // The file `raft.synced`, which records how many bytes of the log are durable, is missing. The log might
-            // begin with a snapshot, and a snapshot is always synced before it replaces the old log. Damage to the
-            // first frame (a checksummed write) may therefore be real corruption. Report one byte as synced, so that
-            // recovery rejects such a frame instead of discarding it as a torn write.
+            // There is no record of how many bytes are durable. Returning 0 would let recovery treat a damaged first
+            // write as torn, and discard it. But the first write may be a snapshot, and a snapshot cannot be torn: it
+            // is synced before it replaces the old log. Report one byte as synced, so that recovery treats the damage
+            // as corruption.
             None => Ok(self.file.metadata()?.len().min(1)),
         }
     }
@@ -133,7 +133,8 @@ impl Disk for FileDisk {
                 let mut file = File::create(&new_path).map_err(|e| with_path(&new_path, &e))?;
                 file.write_all(&contents)?;
                 file.sync_all()?;
-                // A crash leaves either the old log or the new one, so the synced length must be valid for both.
+                // A crash leaves either the old log or the new one, so the recorded synced length must not exceed the
+                // size of either log.
                 let length = contents.len() as u64;
                 dir.reset_synced_length(length.min(dir.synced_length()?.unwrap_or(0)))?;
                 fs::rename(&new_path, &path).map_err(|e| with_path(&path, &e))?;
@@ -176,13 +177,14 @@ async fn run_blocking<T: Send + 'static>(
     }
 }
 
-/// Returns the directory in which this process keeps its logs: `explicit_dir`, or the value of
-/// `EDDY_DATA_DIR`, or a new temporary directory.
+/// Returns the directory in which this process keeps its logs. In order of preference, this is `explicit_dir`, the
+/// value of `EDDY_DATA_DIR`, or a new temporary directory.
 ///
 /// A temporary directory cannot be found again after a restart, so a node that will be restarted needs `explicit_dir`
-/// or `EDDY_DATA_DIR`. Eddy sets that variable. Maelstrom sets no directory, but never restarts a node. Each process
-/// gets a new temporary directory, so that the process cannot recover the log of an earlier test. On systems with
-/// `/proc`, the temporary directories of exited processes are removed.
+/// or `EDDY_DATA_DIR`. Eddy sets that variable. Maelstrom does not set it, but also never restarts a node.
+///
+/// Each process gets a new temporary directory, so that the process cannot recover the log of an earlier test. On
+/// systems with `/proc`, the temporary directories of exited processes are removed.
 ///
 /// # Errors
 ///
@@ -215,8 +217,8 @@ fn create_temp_dir(temp_root: &Path) -> io::Result<PathBuf> {
     }
 }
 
-/// Removes the temporary directories of exited processes. Process IDs can be reused, so a directory belongs to a
-/// running process only if the start time matches too.
+/// Removes the temporary directories of exited processes. Process IDs can be reused, so a directory is kept only if a
+/// running process has both the ID and the start time in the directory's name.
 fn remove_abandoned_dirs(temp_root: &Path) {
     // Without `/proc`, there is no way to tell which processes have exited.
     if start_time(process::id()).is_none() {

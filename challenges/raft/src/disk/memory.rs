@@ -19,7 +19,7 @@ pub struct Disks {
     losses: Rc<RefCell<Losses>>,
 }
 
-/// Counts of crashes, and of the crashes that lost data. Tests use the counts to assert that torn writes occurred.
+/// Statistics on crashes and data loss. Tests use them to assert that torn writes occurred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
     /// Number of times a disk was opened again after a crash.
@@ -83,7 +83,7 @@ impl Disks {
         *self.losses.borrow()
     }
 
-    /// Calls `damage` to modify the durable bytes of a node's disk.
+    /// Simulates damage to a node's disk, by letting a closure modify the durable bytes.
     pub fn damage(&self, node: &str, damage: impl FnOnce(&mut Vec<u8>)) {
         if let Some(contents) = self.disks.borrow().get(node) {
             damage(&mut contents.borrow_mut().durable_bytes);
@@ -117,12 +117,11 @@ impl Disk for MemoryDisk {
         Ok(self.contents.borrow().durable_bytes.clone())
     }
 
-    /// Returns the number of bytes that [`replace`](Self::replace) last wrote, capped at the disk's current length.
-    /// Appended bytes do not count, even after a sync.
+    /// Returns a lower bound on the number of synced bytes. Recovery fails if any of these bytes are missing.
     ///
-    /// Without the cap, recovery would fail on a shortened disk, because synced bytes would be missing. With the cap, a
-    /// test can use [`Disks::damage`] to simulate a torn write (by truncating the disk) or a lost disk (by clearing
-    /// it).
+    /// The bound is the number of bytes that [`replace`](Self::replace) last wrote, or the disk's current length if
+    /// that is smaller. A test can therefore shorten the disk with [`Disks::damage`] without making recovery fail.
+    /// Truncating the disk simulates a torn write, and clearing it simulates a lost disk.
     fn synced_length(&self) -> io::Result<u64> {
         let contents = self.contents.borrow();
         Ok(contents.replaced_length.min(contents.durable_bytes.len()) as u64)

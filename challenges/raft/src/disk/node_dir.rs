@@ -1,11 +1,11 @@
 //! Locks a node's directory, and tracks how much of the node's log is durable.
 //!
-//! A torn last write is normal after a crash, but a log that has lost synced data is corrupt. In both cases, the log
-//! simply ends early. To distinguish the two cases, the file `raft.synced` records the *synced length*: how many bytes
-//! of the log are known to be durable.
+//! A log can end early for two reasons. A crash may have torn the last write, which is normal. Or the log may have lost
+//! synced data, which means that it is corrupt. To distinguish the two cases, the file `raft.synced` records the
+//! *synced length*: how many bytes of the log are known to be durable.
 //!
 //! `raft.synced` is written only after the log has been synced. Even if a crash leaves an old value in the file, that
-//! value is a valid lower bound. The file itself therefore needs no sync.
+//! value is a valid lower bound. `raft.synced` itself therefore needs no sync when the length grows.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
@@ -69,9 +69,10 @@ impl NodeDir {
         }
     }
 
-    /// Records that the first `length` bytes of the log are durable. `length` must be at least the previous synced
-    /// length. This method does not sync `raft.synced`, so a power loss may bring back the previous value, and that
-    /// value must still be a valid lower bound.
+    /// Records that the first `length` bytes of the log are durable.
+    ///
+    /// This method does not sync `raft.synced`, so a power loss may bring back the previous synced length. That is safe
+    /// only if the length never decreases, so `length` must be at least the previous value.
     pub(super) fn raise_synced_length(&self, length: u64) -> io::Result<()> {
         self.write_synced_length(length).map(drop)
     }
@@ -108,8 +109,8 @@ fn decode_length(bytes: &[u8]) -> Option<u64> {
     bytes.starts_with(&encode_length(length)).then_some(length)
 }
 
-/// Locks the directory itself instead of a lock file. Creating a lock file would modify the directory, and a node that
-/// refuses to start must leave its directory unchanged.
+/// Locks the directory itself, without using a lock file. Creating a lock file would modify the directory, and a node
+/// that refuses to start must leave its directory unchanged.
 #[cfg(unix)]
 fn lock(dir: &File) -> io::Result<()> {
     use std::time::Duration;

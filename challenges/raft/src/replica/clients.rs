@@ -19,7 +19,8 @@ use crate::session::{Sessions, Stamped};
 /// The number of read IDs that are reserved for each *boot* (start of the node's process). Each boot uses a separate
 /// range of IDs, so a late reply from an earlier boot matches no current read.
 ///
-/// The boot count restarts at 1 on a new disk, so the disk's random ID is also added to every read ID.
+/// The boot count restarts at 1 on a new disk. To avoid reusing IDs in that case, all ranges are offset by the disk's
+/// random ID.
 const READ_IDS_PER_BOOT: u64 = 1 << 32;
 
 /// One attempt to submit a request to the leader.
@@ -117,8 +118,8 @@ impl<M: StateMachine> PendingCommands<M> {
         attempt: &Attempt,
         options: &Options,
     ) {
-        // A leader appends each command to its own log, so it needs no retries until the term changes. Give it a
-        // practically infinite retry interval.
+        // A leader appends each command directly to its own log, so no message can be lost. The huge interval disables
+        // the leader's retries until the term changes.
         let is_leader = raft.is_leader();
         let retry_interval = if is_leader {
             Duration::MAX / 2
@@ -173,8 +174,8 @@ impl<M: StateMachine> PendingCommands<M> {
         }
     }
 
-    /// Completes the pending commands that a newly installed snapshot already includes. This node never applies those
-    /// commands itself. It takes their outputs from `sessions`, the snapshot's deduplication table.
+    /// Completes the pending commands whose effects are already part of a newly installed snapshot. This node never
+    /// applies those commands itself. It takes their outputs from `sessions`, the snapshot's deduplication table.
     pub(super) fn complete_from_sessions(&mut self, sessions: &Sessions<M::Output>) {
         let output_of = |sequence: u64| sessions.outcome(&self.session_name, self.boot, sequence);
         let completed: Vec<_> = self
@@ -197,7 +198,7 @@ impl<M: StateMachine> PendingCommands<M> {
 
 /// Pending reads of this node's clients.
 pub(super) struct PendingReads {
-    /// Reads that are not in a batch yet. The next call of `submit` puts them into one.
+    /// Reads that are not in a batch yet. The next call to `submit` puts them into one.
     queued: Vec<oneshot::Sender<()>>,
     /// The batches that cannot be served yet. A batch first waits for the leader to return its read index, and then for
     /// this node to apply the log up to that index.
@@ -233,7 +234,8 @@ impl PendingReads {
         receiver
     }
 
-    /// Requests a read index from the leader for new reads, and retries overdue requests.
+    /// Puts the queued reads into a new batch, and requests a read index for that batch from the leader. Also retries
+    /// the overdue requests of earlier batches.
     pub(super) fn submit<C: Command>(
         &mut self,
         raft: &mut Raft<C>,

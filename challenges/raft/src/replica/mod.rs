@@ -35,8 +35,8 @@ use crate::server::{Config, Output, Raft};
 use crate::session::Stamped;
 use crate::wal::{Recovered, Wal};
 
-/// The maximum number of pending commands and queued reads, taken together. Further requests fail with the error
-/// "temporarily unavailable".
+/// The maximum number of pending client requests, counting both commands and queued reads. Further requests fail with
+/// the error "temporarily unavailable".
 const MAX_PENDING_REQUESTS: usize = 10_000;
 
 /// The longest sleep between two batches. The limit is needed because tokio's timers have a limited range.
@@ -71,9 +71,9 @@ pub type Message<M> = Envelope<LogCommand<M>>;
 pub struct Options {
     /// The protocol's timeouts and size limits.
     pub raft: Config,
-    /// Time after which a client's request fails. Should be less than the client's own timeout.
+    /// How long a client's request may take before it fails. This should be less than the client's own timeout.
     pub request_timeout: Duration,
-    /// Time after which a follower forwards a command or read to the leader again.
+    /// A follower forwards commands and reads to the leader. This is how long it waits before it retries.
     pub retry_interval: Duration,
     /// The size, in bytes, that the log on disk must reach before the replica takes a snapshot.
     pub log_bytes_min: u64,
@@ -104,8 +104,8 @@ pub struct Replica<M: StateMachine> {
 
 struct State<M: StateMachine> {
     raft: Raft<LogCommand<M>>,
-    /// Filters the server's messages. A server that starts with an empty disk may have forgotten its votes, so this
-    /// filter keeps it from voting until it has been safely *admitted* to the cluster.
+    /// Filters the server's messages. A server that starts with an empty disk may have forgotten its votes. The filter
+    /// stops such a server from voting until the server has been safely *admitted* to the cluster.
     admission: Admission<Raft<LogCommand<M>>>,
     replicated_state: ReplicatedState<M>,
     commands: PendingCommands<M>,
@@ -139,7 +139,7 @@ impl<M: StateMachine> Replica<M> {
             seed,
             persistent,
         );
-        // The write-ahead log stores one admission state per Raft group. A replica uses only group 0.
+        // Several Raft groups can share a write-ahead log. A replica has only one group, whose number is 0.
         let admission = raft.admission(wal.admission_state(0).cloned(), seed);
         let disk_id = admission.state().disk;
         let boot_number = wal.boot();
@@ -287,8 +287,8 @@ impl<M: StateMachine> Replica<M> {
         self.state.borrow().raft.has_lagging_follower()
     }
 
-    /// Waits for a write. Meanwhile, sends heartbeats and heartbeat replies, so that a slow disk does not
-    /// depose a leader.
+    /// Waits for a write. Meanwhile, sends heartbeats and heartbeat replies, so that a slow disk does not trigger an
+    /// election.
     async fn await_write(
         &self,
         cx: &Context,
@@ -318,7 +318,7 @@ impl<M: StateMachine> Replica<M> {
         outcome
     }
 
-    /// Sleeps until `time` on the replica's clock, but not longer than [`MAX_SLEEP`].
+    /// Sleeps until `time`, but for at most [`MAX_SLEEP`]. `time` is relative to `started_at`.
     async fn sleep_until(&self, time: Duration) {
         let time = time.min(self.now() + MAX_SLEEP);
         sleep_until(self.started_at + time).await;
@@ -354,8 +354,7 @@ impl<M: StateMachine> State<M> {
         Ok(self)
     }
 
-    /// Extends the text of `error` with an explanation if the admission filter is blocking this server. Otherwise
-    /// returns `error` unchanged.
+    /// If the admission filter is blocking this server, appends the reason to the text of `error`.
     fn add_admission_context(&self, mut error: Error) -> Error {
         if let Some(reason) = self.admission.blocked_reason() {
             error.text = format!("{}: {reason}", error.text);
@@ -363,7 +362,8 @@ impl<M: StateMachine> State<M> {
         error
     }
 
-    /// Advances the server's clock, submits client requests to the leader, and takes the output.
+    /// Advances the server's clock and submits client requests to the leader. Returns the work for the next batch, such
+    /// as records to write, messages to send and entries to apply.
     fn next_output(&mut self, now: Duration, options: &Options) -> Output<LogCommand<M>> {
         self.admission.tick(&mut self.raft, now);
         self.raft.tick(now);

@@ -1,4 +1,4 @@
-//! The replicated state, which snapshots store in serialized form.
+//! The replicated state. A snapshot is a serialized copy of this state.
 
 use std::io;
 
@@ -44,8 +44,10 @@ impl<M: StateMachine> ReplicatedState<M> {
     }
 
     /// Applies the next log entry, and returns the output of its command. Returns `None` if the entry has no command or
-    /// if the command is skipped. A command is skipped if it is a duplicate, or if the node that submitted it has
-    /// stopped waiting for the output.
+    /// if the command is skipped.
+    ///
+    /// A command is skipped if it is a duplicate. It is also skipped if an earlier entry shows that the submitting node
+    /// has stopped waiting for the output.
     pub(super) fn apply(
         &mut self,
         index: Index,

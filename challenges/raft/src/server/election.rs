@@ -80,6 +80,7 @@ impl<C: Command> Raft<C> {
         });
         let granted =
             !has_leader && !self.is_leader() && self.is_up_to_date(last_log_index, last_log_term);
+        // If the candidate is not a voter, tell it who the voters are; see `handle_pre_vote_reply`.
         let voters = (!self.is_voter(from)).then(|| self.voters().clone());
         self.send(from, Rpc::PreVoteReply { granted, voters });
         self.notify_removed_server(from);
@@ -87,10 +88,9 @@ impl<C: Command> Raft<C> {
 
     /// Counts a pre-vote.
     ///
-    /// If the sender's cluster configuration does not include this server, `voters` lists the voters in that
-    /// configuration. This server then asks those voters for pre-votes too. That way, a server that was removed from
-    /// the cluster without noticing can reach the leader, which [notifies](Self::notify_removed_server) it of the
-    /// removal.
+    /// This server may have been removed from the cluster without noticing. A peer that knows of the removal puts the
+    /// new list of voters in `voters`. This server then asks those voters for pre-votes too. One of these requests can
+    /// reach the leader, which then [notifies](Self::notify_removed_server) this server of its removal.
     pub(super) fn handle_pre_vote_reply(
         &mut self,
         from: &NodeId,
@@ -153,11 +153,11 @@ impl<C: Command> Raft<C> {
         self.send(from, Rpc::RequestVoteReply { vote_granted });
     }
 
-    /// Counts a vote. The vote is ignored if this server has not requested votes since it last became a candidate.
+    /// Counts a vote. A candidate counts votes only after it has won a pre-vote and voted for itself.
     ///
-    /// That check matters for a leader that has stepped down or restarted. Such a server may receive late duplicates of
-    /// the votes that elected it, and must not be reelected in the same term. Otherwise, it could mistake late replies
-    /// to its old heartbeats for proof that it is still the leader, and serve stale reads.
+    /// That rule matters for a leader that has stepped down or restarted. Such a server may receive late duplicates of
+    /// the votes that elected it. If these votes reelected it in the same term, late replies to its old heartbeats
+    /// would seem to confirm its leadership. It could then serve stale reads.
     pub(super) fn handle_request_vote_reply(&mut self, from: &NodeId, vote_granted: bool) {
         match &mut self.role {
             Role::Candidate(candidate) if vote_granted && candidate.votes.contains(&self.id) => {
@@ -198,7 +198,7 @@ impl<C: Command> Raft<C> {
         self.append_command(None);
     }
 
-    /// Becomes a follower with no known leader, in the current term or a later one.
+    /// Becomes a follower with no known leader. Advances to `term` if it is later than the current term.
     pub(super) fn become_follower(&mut self, term: Term) {
         if term > self.current_term() {
             self.persist_term(term, None);

@@ -22,8 +22,8 @@ use crate::message::{Appended, Command, Index, Packet, Rpc, Term};
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct DurableState {
     term: Term,
-    /// The durable log matches the leader's log up to this index. The match holds throughout `term`, because a leader
-    /// only appends to its log.
+    /// The durable part of this server's log matches the leader's log up to this index. That remains true throughout
+    /// `term`, because a leader only appends to its log.
     own_match_index: Index,
 }
 
@@ -66,7 +66,7 @@ impl<C: Command> Raft<C> {
         self.heartbeat_deadline_during_write()
     }
 
-    /// Records that the previous output is durable, and that the current state is about to be written.
+    /// Starts tracking a new write. The previous write has finished, so the state that it stored is now durable.
     pub(super) fn begin_write(&mut self) {
         self.last_output_at = self.now;
         self.delayed_reply = None;
@@ -95,9 +95,9 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Sends an interim reply to the latest request whose real reply is delayed. This happens only once the write has
-    /// taken longer than a heartbeat interval. The interim reply acknowledges only durable entries, but it shows the
-    /// leader that this follower is alive.
+    /// Sends an *interim reply* if a slow write is holding up the real reply to the latest AppendEntries request. A
+    /// write is slow if it takes longer than a heartbeat interval. The interim reply acknowledges only durable entries,
+    /// but it shows the leader that this follower is alive.
     fn send_interim_reply(&mut self) {
         let is_slow = self.now >= self.last_output_at + self.config.heartbeat_interval;
         if !(is_slow && self.is_term_durable() && self.now < self.write_deadline()) {

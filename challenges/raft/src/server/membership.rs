@@ -5,10 +5,12 @@
 //! their majorities always overlap (§4.1). Three rules keep changes safe:
 //!
 //! - A leader appends a configuration only if two conditions hold: the previous configuration is committed, and the
-//!   leader has committed an entry of its own term. Without the second condition, two leaders could each change the
-//!   same configuration in a different way (Ongaro, "Bug in single-server membership changes", raft-dev, July 2015).
-//! - A server handles requests from any sender, because its own configuration may be out of date. For example, the
-//!   server may not know yet that it has become a voter. Replies count toward a majority only if they come from voters.
+//!   leader has committed an entry of its own term. Without the second condition, two successive leaders could make
+//!   different changes to the same configuration, and the resulting majorities might not overlap (Ongaro, "Bug in
+//!   single-server membership changes", raft-dev, July 2015).
+//! - A server handles requests from any sender, because the server's configuration may be out of date. For example, the
+//!   server may not know yet that it has become a voter. However, replies count toward a majority only if they come
+//!   from voters.
 //! - Only voters start elections, with one exception: a removed server may still start an election while its removal is
 //!   uncommitted. During that time, the other servers may be unable to elect a leader without it (§4.2.2).
 //!
@@ -16,9 +18,10 @@
 //! itself keeps leading until the removal is committed (§4.2.2).
 //!
 //! A removed server cannot disrupt the others, because they deny its pre-vote requests while they have a leader
-//! (§4.2.3). To inform the removed server, the leader sends it the log up to the entry that removed it. If the server
-//! misses that entry and requests a pre-vote much later, the leader sends the log again. Pre-vote replies include the
-//! configuration, so a removed server can also find a leader that it does not know yet.
+//! (§4.2.3). The leader tells a server of its removal by sending it the log, up to and including the new configuration.
+//! If the server misses that entry and requests a pre-vote much later, the leader sends the log again. The removed
+//! server may not know the current leader, so pre-vote replies list the current voters. The removed server then
+//! requests pre-votes from those voters, and so reaches the leader.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -37,10 +40,10 @@ pub enum ChangeRefused {
     NotLeader,
     /// The previous change is not committed, or the leader has not committed an entry in its term yet.
     TooEarly,
-    /// The server to add is not the learner, or has not caught up yet.
+    /// The server that should become a voter is not the current learner, or has not caught up yet.
     NotCaughtUp,
-    /// The server to add is already a voter, or the server to remove is not a voter. Removing the last voter is also
-    /// refused with this error.
+    /// The change would add a server that is already a voter, or remove a server that is not a voter. An attempt to
+    /// remove the only voter also causes this error.
     NoChange,
 }
 
@@ -156,8 +159,8 @@ impl<C: Command> Raft<C> {
     /// Returns the time since the leader last heard from `id`, which is a voter or the learner. Returns `None` if this
     /// server is not the leader or does not replicate to `id`.
     ///
-    /// A newly elected leader gives each follower a grace period for its first reply. During that period, the result is
-    /// zero.
+    /// A newly elected leader gives each follower a grace period for its first reply. During that period, this method
+    /// returns a zero duration.
     pub fn time_since_last_reply(&self, id: &NodeId) -> Option<Duration> {
         match &self.role {
             Role::Leader(leader) => {
@@ -196,7 +199,7 @@ impl<C: Command> Raft<C> {
         self.configuration_index <= self.commit_index
     }
 
-    /// Returns the number of servers that form a majority.
+    /// Returns the size of the smallest majority.
     pub(super) fn majority(&self) -> usize {
         self.voters.len() / 2 + 1
     }
@@ -280,8 +283,8 @@ impl<C: Command> Raft<C> {
             return;
         }
         if let Role::Leader(leader) = &mut self.role {
-            // The removed server's log may hold a configuration that was never committed. To overwrite it, replicate
-            // the whole log, not only the part up to the removal.
+            // Replicate up to the end of the log, rather than stopping at the entry that removed the server. The server
+            // may hold a configuration that was never committed, and the later entries overwrite that configuration.
             let progress = || Progress {
                 removal_index: last_index,
                 ..Progress::new(last_index + 1, now)
@@ -301,8 +304,9 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Stops replicating to each removed server once it has stored its removal or has become unresponsive. A server
-    /// that has stored its removal gets one last message, which carries the commit index.
+    /// Stops replicating to removed servers. The leader drops such a server when the server has stored the entry that
+    /// removed it, or has become unresponsive. In the first case, the leader sends one last message, which carries the
+    /// commit index.
     pub(super) fn drop_removed_followers(&mut self) {
         for id in self.nonvoters() {
             let Role::Leader(leader) = &self.role else {
@@ -327,7 +331,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Resigns if this leader has committed its own removal.
+    /// Steps down if this leader has committed its own removal.
     pub(super) fn resign_if_removed(&mut self) {
         if self.is_leader() && !self.is_member() && self.is_configuration_committed() {
             self.become_follower(self.current_term());

@@ -2,8 +2,8 @@
 //!
 //! Pass messages to [`step`](Raft::step), and the current time to [`tick`](Raft::tick). Pass client requests to
 //! [`propose`](Raft::propose), [`forward`](Raft::forward) or [`read`](Raft::read). Then call [`output`](Raft::output)
-//! to get the resulting actions, together called an *output*. An output includes messages to send, and *records* (state
-//! changes) to write to disk.
+//! to get an *output*, which lists the resulting actions. These include messages to send, and *records* (state changes)
+//! to write to disk.
 //!
 //! The *driver* is the code that performs the server's I/O. It must follow one rule: **make an output's records durable
 //! before acting on the rest of that output, and before taking the next output.** This rule ensures that a server never
@@ -21,7 +21,7 @@
 //! | `snapshot` | log compaction (§7) |
 //! | `reads` | reads without log entries (§8) |
 //! | `membership` | membership changes (Ongaro's dissertation, chapter 4) |
-//! | `quiet` | suspending the timers of an idle cluster |
+//! | `quiet` | timer suspension in an idle cluster |
 //! | `participant` | the interface to the `admission` module, which lets a server rejoin after disk loss |
 //! | `state` | the state reported for visualization |
 
@@ -70,8 +70,8 @@ pub struct Config {
     pub message_bytes_max: usize,
     /// Maximum number of unacknowledged entries in flight to each follower.
     pub pipeline_max: u64,
-    /// How long a server keeps sending heartbeats and heartbeat replies during a single disk write. If a leader's write
-    /// takes longer, the heartbeats stop, and the other servers elect a new leader.
+    /// How long a server continues to send and answer heartbeats while one disk write is in progress. If a leader's
+    /// write takes longer, its heartbeats stop, and the other servers elect a new leader.
     pub slow_write_limit: Duration,
     /// True if snapshots refer to local files, which other servers cannot read. In that case, the driver must provide
     /// the snapshot's data whenever a follower needs it. See [`Raft::snapshot_to_provide`].
@@ -103,7 +103,7 @@ pub struct Output<C> {
     pub snapshot: Option<Snapshot>,
     /// Newly committed entries for the state machine to apply, in order.
     pub committed: Vec<Entry<C>>,
-    /// Confirmed reads, each with its read index. A read may be served once the log is applied up to that index.
+    /// The reads that now have a read index. Each read may be served once the log is applied up to its index.
     pub reads: Vec<(ReadId, Index)>,
 }
 
@@ -132,7 +132,7 @@ pub struct Raft<C> {
     voters: Voters,
     /// The log index of the current configuration, or 0 for the initial configuration.
     configuration_index: Index,
-    /// The other voters.
+    /// The voters other than this server.
     peers: Vec<NodeId>,
     config: Config,
     rng: ChaCha8Rng,
@@ -156,14 +156,15 @@ pub struct Raft<C> {
     election_deadline: Duration,
     /// A partially received snapshot.
     incoming_snapshot: Option<IncomingSnapshot>,
-    /// The snapshot that the driver has provided for followers, as a pair of its last included index and its data.
+    /// The snapshot to send to followers, if the driver has provided one. The pair holds the snapshot's last included
+    /// index and its data.
     provided_snapshot: Option<(Index, Rc<str>)>,
 
     output: Output<C>,
     /// Messages that may be sent while the latest output's records are still being written.
     during_write_outbox: Vec<(NodeId, Packet<C>)>,
-    /// The latest AppendEntries request whose reply must wait for the next disk write. The pair holds the request's
-    /// sender and its `round` field, which a reply must echo.
+    /// The latest AppendEntries reply that must wait for the next disk write. The pair holds the leader's ID and the
+    /// request's `round` (a sequence number), which the reply must echo.
     delayed_reply: Option<(NodeId, u64)>,
     /// Time of the latest call to [`output`](Self::output).
     last_output_at: Duration,
@@ -181,9 +182,9 @@ enum Role {
 }
 
 impl<C: Command> Raft<C> {
-    /// Creates a server from the state on its disk. `initial_voters` is the cluster's initial configuration. Every
-    /// server must list these voters in the same order, even a server that joins later. Each server needs a different
-    /// `seed`.
+    /// Creates a server from the state on its disk. `initial_voters` is the cluster's initial configuration. All
+    /// servers, including those that join later, must pass the same list in the same order. Each server needs a
+    /// different `seed`.
     pub fn new(
         id: NodeId,
         initial_voters: &[NodeId],
@@ -223,7 +224,7 @@ impl<C: Command> Raft<C> {
         raft.output.snapshot = raft.persistent.snapshot.clone();
         raft.reset_election_deadline();
         if is_new && initial_voters.first() == Some(&raft.id) {
-            // A new cluster has no leader to disrupt, so its first server need not wait for the full election timeout.
+            // A new cluster has no leader to disrupt, so the first of `initial_voters` can start an election early.
             raft.election_deadline = raft.config.election_timeout.start / 2;
         }
         raft
@@ -251,7 +252,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Takes the actions that have accumulated since the last call.
+    /// Removes and returns the actions that have accumulated since the last call.
     pub fn output(&mut self) -> Output<C> {
         self.begin_write();
         self.replicate();
@@ -279,7 +280,7 @@ impl<C: Command> Raft<C> {
         self.leader_id.as_ref()
     }
 
-    /// Returns the other voters.
+    /// Returns the voters other than this server.
     pub fn peers(&self) -> &[NodeId] {
         &self.peers
     }

@@ -1,4 +1,6 @@
 //! The leader's replication state for each follower ("volatile state on leaders" in Figure 2 of the Raft paper).
+//!
+//! In this file, a `Duration` in a field named `*_at` is a point in time on the server's clock.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -20,9 +22,11 @@ pub(super) struct Leader {
     /// leadership for reads, and followers echo the number in their replies.
     pub(super) round: u64,
     pub(super) reads: VecDeque<PendingRead>,
-    /// For each uncommitted entry that a follower forwarded to the leader, maps the entry's index to that follower.
+    /// Followers forward their clients' commands to the leader. Until such a command is committed, this map links its
+    /// log index to the follower that forwarded it.
     pub(super) forwarders: BTreeMap<Index, NodeId>,
-    /// When the leader last sent heartbeats while it was waiting for a disk write.
+    /// The leader keeps sending heartbeats while it waits for a disk write. This is the time of the last such
+    /// heartbeat.
     pub(super) last_heartbeat_at: Duration,
 }
 
@@ -59,11 +63,11 @@ pub(super) struct Progress {
     pub(super) acked_round: u64,
     /// The latest `Leader::round` that was sent to the follower.
     pub(super) sent_round: u64,
-    /// True if the follower must be sent the new commit index, for example because an entry that it forwarded
-    /// has been committed.
+    /// True if the leader must send the new commit index to the follower. For example, this is set when the leader
+    /// commits a command that the follower forwarded.
     pub(super) needs_commit_index: bool,
-    /// If the follower has been removed from the cluster, it must store the log up to this index to learn of its
-    /// removal.
+    /// Used only for a follower that has been removed from the cluster. The leader keeps replicating to it at least up
+    /// to this index, so that the follower learns of its removal.
     pub(super) removal_index: Index,
 }
 

@@ -1,12 +1,13 @@
 //! Lets idle Raft groups suspend their timers.
 //!
-//! The *driver* is the code that performs a server's I/O. A driver that runs many groups may *suspend* a group, by no
-//! longer calling [`tick`](Raft::tick) and [`output`](Raft::output) for it. This is allowed while all servers in the
-//! group are [quiet](Raft::is_quiet), that is, idle and in sync. A suspended group sends no heartbeats and holds no
-//! elections. Suspension affects only timers, so it cannot violate safety.
+//! The *driver* is the code that performs a server's I/O. A driver that runs many groups may *suspend* a group while
+//! all of the group's servers are [quiet](Raft::is_quiet), that is, idle and in sync. To do so, the driver stops
+//! calling [`tick`](Raft::tick) and [`output`](Raft::output) for that group. A suspended group sends no heartbeats and
+//! holds no elections. Suspension affects only timers, so it cannot violate safety.
 //!
-//! The driver must [resume](Raft::resume) a server before ticking it again. Otherwise the elapsed time could make a
-//! follower start an election, or make the leader step down.
+//! The driver must [resume](Raft::resume) a server before ticking it again. Otherwise the server would mistake the
+//! suspension for a long silence from its peers. A follower could then start an election, or the leader could step
+//! down.
 
 use std::time::Duration;
 

@@ -6,14 +6,14 @@
 //! must have applied every entry that was committed before the read arrived. To ensure this, it assigns the read a
 //! *read index*, and waits until it has applied the log up to that index.
 //!
-//! The dissertation uses the leader's `commit_index` as the read index. That is unsafe here, because in a small cluster
-//! a follower may learn of a commit before the leader does (see `commit_with_leader`). This implementation therefore
-//! uses the index of the leader's last entry. Waiting for that entry costs no extra messages, since the entry is
-//! already being replicated.
+//! The dissertation uses the leader's `commit_index` as the read index. That is unsafe here. In a cluster of two or
+//! three, a follower may commit an entry and reply to a client before the leader's `commit_index` reaches that entry. A
+//! later read at the leader could then miss the entry. This implementation therefore uses the index of the leader's
+//! last entry. Waiting for that entry costs no extra messages, since the entry is already being replicated.
 //!
 //! A follower can serve reads too. It requests the read index from the leader, and then reads from its own state
-//! machine. The request shows that the follower still recognized this leader after the read arrived, so the request
-//! counts toward the majority. In a cluster of two or three, the leader and this follower are a majority, so no round
+//! machine. The request shows that the follower still recognized the leader after the read arrived, so it counts as
+//! that follower's confirmation. In a cluster of two or three, the leader and one follower are a majority, so no round
 //! is needed.
 
 use std::collections::VecDeque;
@@ -24,7 +24,8 @@ use glomers::NodeId;
 use super::{NotLeader, Raft, Role};
 use crate::message::{Command, Index, ReadId, Rpc};
 
-/// A read that waits at the leader until a majority has confirmed the leadership and the read index is committed.
+/// A read that is queued at the leader. It waits until its read index is committed and a majority has confirmed the
+/// leadership.
 #[derive(Debug)]
 pub(super) struct PendingRead {
     id: ReadId,
@@ -71,8 +72,8 @@ impl<C: Command> Raft<C> {
     }
 
     /// Handles the leader's reply to a `ReadIndex` request. The reply implies that the leader's log is committed up to
-    /// `index`. This follower's log may differ from the leader's beyond `own_match_index`, so the follower commits only
-    /// up to the smaller of the two indexes.
+    /// `index`. This follower's log is known to match the leader's only up to `own_match_index`, so the follower
+    /// commits up to the smaller of the two indexes.
     pub(super) fn handle_read_index_reply(&mut self, id: ReadId, index: Index) {
         if !self.is_leader() {
             self.commit_to(index.min(self.own_match_index));
@@ -81,7 +82,8 @@ impl<C: Command> Raft<C> {
     }
 
     /// Begins a confirmation round for the reads that arrived since the previous round. A read needs no round if the
-    /// leader and the requesting follower already form a majority. If no read needs a round, none begins.
+    /// leader and the requesting follower already form a majority. If that is true of every new read, this method
+    /// begins no round.
     pub(super) fn begin_round_for_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
         // The leader counts toward the majority only if it is a voter.

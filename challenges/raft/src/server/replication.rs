@@ -1,18 +1,19 @@
 //! Log replication and commitment (§5.3 and §5.4.2 of the Raft paper).
 //!
-//! This file is organized in the order in which an entry is processed. A client's command is appended to the leader's
-//! log, sent to the followers, stored by them, acknowledged, and committed.
+//! The sections of this file follow the life cycle of an entry. A client's command is appended to the leader's log,
+//! sent to the followers, stored by them, acknowledged, and committed.
 //!
 //! The *driver* is the code that performs the server's I/O. The leader creates its messages only when the driver calls
-//! [`output`](Raft::output). All commands since the previous call are therefore batched into one message per follower.
+//! [`output`](Raft::output). The commands that arrive between two calls are therefore batched into one message per
+//! follower.
 //!
 //! Replication is pipelined: `next_index` advances as soon as entries are sent, and moves back when a follower reports
-//! a conflict. A lost message also shows up as a conflict, because the next message then leaves a gap in the follower's
+//! a conflict. A lost message also shows up as a conflict, because the next message would leave a gap in the follower's
 //! log. After a conflict, the leader starts *probing*: it sends one request at a time until it finds the last index at
 //! which the two logs match.
 //!
-//! The leader stores that index in each follower's `match_index`. A follower also tracks how far its own log matches
-//! the leader's log, in `self.own_match_index`.
+//! For each follower, the leader keeps a `match_index`, which says how far the two logs are known to match. The
+//! follower tracks the same information in its field `own_match_index`.
 
 use glomers::NodeId;
 
@@ -50,7 +51,7 @@ impl<C: Command> Raft<C> {
                 return;
             }
             let index = self.append_command(Some(command));
-            // In a cluster of two or three servers, the follower commits the entry on its own (see
+            // In a cluster of two or three servers, the follower can tell on its own that the entry is committed (see
             // `commit_with_leader`). Otherwise, remember which follower forwarded the entry, so that the leader can
             // notify that follower as soon as the entry is committed.
             let follower_commits_locally = self.are_majority(&self.id, from);
@@ -84,6 +85,7 @@ impl<C: Command> Raft<C> {
 impl<C: Command> Raft<C> {
     /// Sends each follower its missing entries, or a heartbeat if one is due (Figure 2, rules 3 and 1 for leaders).
     pub(super) fn replicate(&mut self) {
+        // To serve reads, the leader confirms its leadership in numbered *rounds* of requests.
         self.begin_round_for_reads();
         for peer in self.peers.clone() {
             self.replicate_to(&peer);
@@ -111,8 +113,7 @@ impl<C: Command> Raft<C> {
             }
             return;
         }
-        // To serve reads, the leader confirms its leadership in numbered *rounds* of requests. Every follower must be
-        // sent a request in the current round.
+        // The leader must send every follower a request in the current round.
         let (round, is_probing) = (leader.round, follower.is_probing);
         let must_send_request =
             is_heartbeat_or_retry_due || follower.needs_commit_index || follower.sent_round < round;
@@ -121,7 +122,8 @@ impl<C: Command> Raft<C> {
         let mut next_index = first_index;
         let mut is_first_message = true;
         loop {
-            // While probing, only the first probe and its retries carry entries. Any other request is empty.
+            // While probing, the leader sends entries only in a probe or in the retry of a probe. Other requests, such
+            // as those for a new round, are empty.
             let may_send_entries = if is_probing {
                 is_heartbeat_or_retry_due
             } else {
@@ -200,8 +202,8 @@ impl<C: Command> Raft<C> {
         }
         let last_new_index = prev_log_index + entries.len() as Index;
         for entry in entries {
-            // 3. A conflicting entry is removed, along with all later entries. An entry that is already present is
-            //    kept, as are later entries, because this message may have been reordered.
+            // 3. A conflicting entry is removed, along with all later entries. If a matching entry is already present,
+            //    the later entries are kept. They may come from a newer message that overtook this message.
             // 4. A missing entry is appended.
             let is_present = entry.index <= self.log().last_included_index()
                 || self.log().term_at(entry.index) == Some(entry.term);
@@ -233,8 +235,8 @@ impl<C: Command> Raft<C> {
     /// to its client without waiting for another message from the leader.
     ///
     /// This method commits only up to `own_match_index`, because the leader may lack this follower's later entries. The
-    /// leader still has every entry up to `own_match_index`: that index advances only on messages of the current term,
-    /// and the leader's log only grows during a term.
+    /// leader is guaranteed to have every entry up to `own_match_index`. That index advances only on messages of the
+    /// current term, and a leader never removes entries during its term.
     ///
     /// Because a follower can commit first, a client may see the result of an entry before the leader's `commit_index`
     /// reaches that entry. The [`reads`](super::reads) module takes this lag into account.
@@ -284,7 +286,8 @@ impl<C: Command> Raft<C> {
             return None;
         };
         let follower = leader.followers.get_mut(from)?;
-        // A new leader sets `last_heard_at` to a future time, as a grace period. The first reply ends that period.
+        // A new leader gives each follower a grace period by setting `last_heard_at` to a future time. The follower's
+        // first reply ends that period.
         follower.last_heard_at = now;
         Some(follower)
     }
@@ -306,9 +309,9 @@ impl<C: Command> Raft<C> {
         let Some(follower) = leader.followers.get_mut(from) else {
             return;
         };
-        // If the follower rejects the last entry that it had acknowledged, its disk may have been lost, so reset
-        // `match_index`. The rejection could also be a late reply to an old request, but the reset is safe in that case
-        // too.
+        // If the follower no longer has the last entry that it acknowledged, it may have lost its disk, so reset
+        // `match_index`. The conflict could also come from a late reply to an old request, but the reset is safe in
+        // that case too.
         if prev_log_index == follower.match_index && prev_log_index + 1 == follower.next_index {
             follower.match_index = 0;
         }

@@ -5,7 +5,7 @@
 //! pending work that includes the records to write to disk.
 //!
 //! A *local* snapshot refers to files that other servers cannot read. Before the leader can send such a snapshot, the
-//! driver must *provide* the snapshot's contents as text.
+//! driver must *provide* the snapshot's data as self-contained text.
 
 use std::rc::Rc;
 
@@ -30,11 +30,11 @@ pub(super) struct IncomingSnapshot {
 
 impl<C: Command> Raft<C> {
     /// Replaces all entries up to `last_included_index` with a snapshot of the state machine. The driver calls this
-    /// method when the log has grown too large, after it has processed one output and before it fetches the next.
+    /// method when the log has grown too large. The driver must first finish processing the previous output.
     ///
     /// Returns the whole persistent state as a list of records. The driver must replace the contents of the disk with
-    /// these records before it fetches the next output. The list already covers any records that were waiting in that
-    /// output, so this method removes them from the output. Otherwise they would be written twice.
+    /// these records before it fetches the next output. This method removes all pending records from the next output,
+    /// because the returned list already covers them. Otherwise they would be written twice.
     ///
     /// If a snapshot with the same index already exists, it is still replaced, because `data` may refer to different
     /// local files (see [`Config::local_snapshots`](super::Config)).
@@ -70,7 +70,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Provides the current snapshot's data in a form that other servers can read. All servers must provide
-    /// the same text for the same index, because a new leader may resume a transfer.
+    /// the same text for the same index, because a new leader may resume a transfer that the old leader began.
     pub fn provide_snapshot(&mut self, data: Rc<str>) {
         let snapshot_index = self.log().last_included_index();
         self.provided_snapshot = Some((snapshot_index, data));
@@ -84,8 +84,8 @@ impl<C: Command> Raft<C> {
     }
 
     /// Returns whether a responsive follower is waiting for the snapshot. A follower is *responsive* if it has replied
-    /// within the maximum election timeout. If this method returns true, taking another snapshot would restart the
-    /// transfer to that follower.
+    /// within the maximum election timeout. While such a follower is waiting, taking another snapshot would restart
+    /// the transfer.
     pub fn is_sending_snapshot(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -122,7 +122,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns the data to send for a snapshot, if it is available.
+    /// Returns the snapshot's data, or `None` if the snapshot is local and the driver has not provided the data yet.
     fn snapshot_data_to_send(&self, snapshot: &Snapshot) -> Option<Rc<str>> {
         if !self.config.local_snapshots {
             return Some(Rc::clone(&snapshot.data));
@@ -143,7 +143,10 @@ impl<C: Command> Raft<C> {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let follower = leader.followers.get_mut(peer).expect("peers are followers");
+        let follower = leader
+            .followers
+            .get_mut(peer)
+            .expect("the leader tracks every peer");
         follower.sent_at = Some(now);
         let (transfer_index, received_bytes) = follower.snapshot_transfer;
         let is_at_char_boundary = data
@@ -186,7 +189,8 @@ impl<C: Command> Raft<C> {
         done: bool,
     ) -> (usize, bool) {
         let (last_included_index, last_included_term) = last_included;
-        // This server has already committed the snapshot's entries, so report the snapshot as installed.
+        // If this server has already committed the snapshot's entries, report the snapshot as installed.
+        // `own_match_index` records how far this server's log is known to match the leader's log.
         if last_included_index <= self.commit_index {
             self.own_match_index = self.own_match_index.max(last_included_index);
             return (0, true);
@@ -242,11 +246,13 @@ impl<C: Command> Raft<C> {
             follower.match_index = follower.match_index.max(last_included_index);
             follower.next_index = follower.next_index.max(last_included_index + 1);
         } else if follower.snapshot_transfer == (last_included_index, received) {
-            // Ignore a duplicate or late reply. A lost chunk is resent after the heartbeat interval.
+            // The reply shows no progress, so treat it as a duplicate or late reply and ignore it. If a chunk was lost,
+            // the leader resends that chunk after the heartbeat interval.
             return;
         } else if follower.snapshot_transfer.0 == last_included_index {
             follower.snapshot_transfer.1 = received;
         }
+        // Make the next request to the follower due immediately.
         follower.sent_at = None;
     }
 }

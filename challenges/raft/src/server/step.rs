@@ -1,4 +1,4 @@
-//! Dispatches messages by term and type. See §5.1 of the Raft paper, and "Rules for Servers" in its Figure 2.
+//! Dispatches messages by term and type. See §5.1 and Figure 2 ("Rules for Servers") of the Raft paper.
 //!
 //! The term of each message is checked first. If it is higher than the receiver's term, the receiver adopts it and
 //! becomes a follower. If it is lower, the message is rejected. The handlers in the other modules therefore see only
@@ -89,8 +89,9 @@ impl<C: Command> Raft<C> {
     /// Rejects a message from an earlier term. The rejection carries the current term, so the sender learns that its
     /// own term is over. As an exception, `Propose` (forwarded client commands) is accepted.
     ///
-    /// The sender may be reelected before the rejection arrives. It would then treat the rejection as a reply to a
-    /// request from its new term. A rejection must therefore not acknowledge any entry or confirm any read.
+    /// The sender may become the leader of the current term before the rejection arrives. The sender would then mistake
+    /// the rejection for a reply to one of its new requests. A rejection must therefore not acknowledge any entry or
+    /// confirm any read.
     fn reject_stale_term(&mut self, from: &NodeId, rpc: Rpc<C>) {
         match rpc {
             Rpc::PreVote { .. } => {
@@ -108,8 +109,8 @@ impl<C: Command> Raft<C> {
                     index: prev_log_index,
                 };
                 // To confirm its leadership before a read, a leader starts a numbered round, and waits for a quorum to
-                // echo that number. The numbers restart in each term, so echoing the number in this stale request could
-                // wrongly confirm a read in a later term. Reply with round 0, which confirms nothing.
+                // echo that number. Round numbers start over in each term, so an echo of this stale request's number
+                // could wrongly confirm a read in a later term. Reply with round 0, which confirms nothing.
                 self.send(from, Rpc::AppendEntriesReply { outcome, round: 0 });
             }
             Rpc::InstallSnapshot {

@@ -5,7 +5,8 @@
 //! a new cluster are its *founders*. They admit each other during the first pre-vote.
 //!
 //! In these tests, `sim.run(ms, servers)` runs the cluster for `ms` milliseconds, during which only `servers` can reach
-//! each other. Server indices start at 0, but IDs start at `n1`.
+//! each other. `sim.run_with(ms, filter)` delivers only the messages that `filter` accepts. `sim.replace_disk(i)`
+//! restarts server `i` with an empty disk. Server 0 has the ID `n1`, server 1 has the ID `n2`, and so on.
 
 use raft::{Config, Note, Rpc};
 
@@ -59,8 +60,9 @@ fn absent_server_joins_after_a_quorum_has_bootstrapped() {
     }
 }
 
-/// Server 2 receives pre-vote requests but no other messages. It thus becomes a founder without knowing it. The leader,
-/// server 0, is then cut off. Servers 1 and 2 can elect a new leader only if server 2 gets admitted.
+/// Server 2 receives pre-vote requests but no other messages. Its pre-vote reply makes it a founder, but it never
+/// learns that the bootstrap succeeded. The leader, server 0, is then cut off. Servers 1 and 2 can elect a new leader
+/// only if server 2 gets admitted.
 #[test]
 fn founder_is_admitted_despite_missing_the_first_election() {
     let mut sim = TimedCluster::new(3, Config::default());
@@ -192,7 +194,7 @@ fn two_empty_servers_get_their_data_back_from_the_third() {
 }
 
 /// Server 2 has been cut off from the beginning, so its disk is still empty. When server 1 loses its disk, the two
-/// empty servers form a quorum.
+/// empty servers form a quorum. They still must not bootstrap, because server 0 has data.
 #[test]
 fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
     for server_1_reaches_leader in [false, true] {
@@ -214,8 +216,9 @@ fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
     }
 }
 
-/// Servers 0 and 1 are empty and form a quorum. But they start two seconds apart, so they must not bootstrap without
-/// server 2. They may do so after they restart at the same time.
+/// A quorum of empty servers may bootstrap without the remaining servers only if its members started together. Here,
+/// server 2 is unreachable, and server 1 starts two seconds after server 0. The two servers must therefore wait until
+/// they are restarted together.
 #[test]
 fn staggered_quorum_logs_a_warning_and_bootstraps_once_restarted_together() {
     let mut sim = TimedCluster::new(3, Config::default());
@@ -250,6 +253,8 @@ fn stale_bootstrap_messages_do_not_admit_a_replaced_server() {
     let mut sim = TimedCluster::new(3, Config::default());
     let mut delayed_messages = Vec::new();
     sim.run_with(300, |message| {
+        // A *note* is the admission data that is attached to a message. `Note::New` means that the sender's disk is
+        // empty.
         delayed_messages.extend(message.note.is_some().then(|| message.clone()));
         true
     });

@@ -64,7 +64,8 @@ fn reopen(disks: &Disks) -> Result<Recovered<Op>, Error> {
     recover(disks.open("n1", &mut ChaCha8Rng::seed_from_u64(0)))
 }
 
-/// The boot number counts how many times the server has started. `remark` is a warning from recovery, if there is one.
+/// The boot number (`wal.boot()`) counts how many times the server has started. `remark` is a warning that is set only
+/// if recovery truncated a torn frame.
 #[test]
 fn written_records_are_recovered_with_the_next_boot_number() {
     let disks = Disks::default();
@@ -220,8 +221,8 @@ fn appending_works_after_the_log_is_rewritten_with_a_snapshot() {
     assert_eq!(reloaded.log.last_included_index(), 2);
 }
 
-/// A snapshot is stored by rewriting the log as a single frame. Damage to the last frame normally counts as a torn
-/// write. A rewrite is atomic, however, so damage to this frame must be corruption.
+/// Recovery normally treats a damaged last frame as a torn write. But `rewrite`, which replaces the whole log with one
+/// frame, is atomic. Damage to that frame must therefore be corruption.
 #[test]
 fn corrupt_snapshot_in_the_last_frame_is_rejected() {
     let disks = Disks::default();
@@ -240,18 +241,22 @@ fn file_disk_persists_appends_and_rewrites() {
         let mut wal = open().expect("an empty file").wal;
         wal.write(vec![vote(1), entry(1, 1)])
             .await
-            .expect("written");
+            .expect("the write succeeds");
         drop(wal);
         let mut recovered = open().expect("an undamaged file");
         assert_eq!(recovered.persistent.records(), [vote(1), entry(1, 1)]);
 
         let records = vec![vote(5), entry(1, 5)];
-        recovered.wal.rewrite(records).await.expect("rewritten");
+        recovered
+            .wal
+            .rewrite(records)
+            .await
+            .expect("the rewrite succeeds");
         recovered
             .wal
             .write(vec![entry(2, 5)])
             .await
-            .expect("written");
+            .expect("the write succeeds");
         drop(recovered);
         let recovered = open().expect("an undamaged file");
         assert_eq!(

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use crate::disk::block_on;
 
-/// The directory of a node. In these tests, each log record is a plain number.
+/// A temporary data directory for one server. In these tests, each log record is a plain number.
 struct TestDir(TempDir);
 
 impl TestDir {
@@ -51,8 +51,8 @@ impl TestDir {
         Ok((wal, records))
     }
 
-    /// Asserts that recovery rejects every damaged version of the log. Each version either has a bit flipped in one
-    /// byte, or is truncated. The shortest truncated version has `min_length` bytes.
+    /// Damages the log in many ways, and asserts that recovery rejects it each time. Each case either truncates the log
+    /// to `min_length` bytes or more, or flips a single bit.
     fn assert_corruption_is_rejected(&self, min_length: usize) {
         let log = self.read("raft.log");
         let truncations = (min_length..log.len()).map(|length| log[..length].to_vec());
@@ -85,8 +85,8 @@ fn damaged_snapshot_is_rejected_even_without_a_synced_length() {
     assert!(!dir.path("raft.synced").exists());
 }
 
-/// If the power fails during a sync, `raft.synced` keeps its old value. Each write appends one *frame* to the log.
-/// After the failure, the log may end with any prefix of the unsynced frame, possibly followed by zeros.
+/// Each write appends one *frame* to the log. If the power fails before the frame is synced, `raft.synced` keeps its
+/// old value. The log may then end with any prefix of the frame, possibly followed by zeros.
 #[test]
 fn torn_unsynced_frame_is_dropped() {
     for (dir, synced_records) in [
@@ -112,9 +112,9 @@ fn torn_unsynced_frame_is_dropped() {
     }
 }
 
-/// A rewrite creates `raft.new` and renames it to `raft.log`. The test makes the rename fail, which leaves the same
-/// files as a crash just before the rename. The `raft.synced` file from that moment must work with both logs: recovery
-/// must accept the old log as well as the new log.
+/// A rewrite creates `raft.new` and renames it to `raft.log`. This test forces the rename to fail, in order to capture
+/// `raft.synced` as it is just before the rename. A crash around that moment may leave either the old log or the new
+/// log, so recovery must accept both logs with that `raft.synced`.
 #[test]
 fn log_is_recoverable_after_a_crash_during_rewrite() {
     let old_records = vec![1; 10];

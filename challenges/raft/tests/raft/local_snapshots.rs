@@ -52,6 +52,7 @@ fn cluster_with_lagging_follower() -> (Cluster, usize, usize) {
     run(&mut cluster, Duration::from_secs(2));
     let leader = leader(&cluster);
     let follower = (leader + 1) % 3;
+    // The argument `true` lets any pending disk write complete.
     cluster.crash(follower, true);
     for op in 0..10 {
         let op = Op(format!("op {op}"));
@@ -73,8 +74,8 @@ fn restarted_follower_receives_provided_data_instead_of_the_local_snapshot() {
     assert_eq!(cluster.servers[follower].state.len(), 10);
     let received = cluster.raft(follower).persistent().snapshot.clone();
     let data = received.expect("it has received the snapshot").data;
-    // The test cluster stores a local snapshot as a prefix followed by a JSON array, and provides only the array. Data
-    // without the prefix must therefore be the provided data.
+    // In the test cluster, a local snapshot consists of a prefix and a JSON array. The provided data is only the array,
+    // so it starts with `[`.
     assert!(data.starts_with('['), "{data}");
     assert!(!cluster.raft(leader).is_sending_snapshot());
 }

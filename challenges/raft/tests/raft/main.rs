@@ -1,4 +1,5 @@
-//! Tests of the `raft` crate: the paper's safety properties and scenarios, storage, and `Replica`.
+//! Tests of the `raft` crate. They cover storage, the `Replica` type, and the safety properties and scenarios from the
+//! Raft paper.
 
 mod admission;
 mod cluster;

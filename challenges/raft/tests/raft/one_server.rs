@@ -1,4 +1,4 @@
-//! Tests of timing rules and individual messages. Each test runs one Raft server and supplies the messages of its
+//! Tests of timing rules and individual messages. Each test runs one Raft server and plays the role of that server's
 //! peers.
 
 use std::time::Duration;
@@ -15,7 +15,8 @@ struct Server {
 }
 
 impl Server {
-    /// Starts a follower of term 1 in a cluster of five. Its log has `entry_count` entries, all from term 1.
+    /// Starts a follower in term 1. The cluster has five servers. The follower's log has `entry_count` entries, all
+    /// from term 1.
     fn follower(entry_count: Index) -> Self {
         let mut persistent = Persistent::default();
         persistent.replay(Record::Term {
@@ -44,7 +45,7 @@ impl Server {
     }
 
     /// Creates a server that has just been elected in term 2. Its log has `earlier_entry_count` entries from term 1.
-    /// The server has sent its first entry of term 2 and received no reply.
+    /// The server has sent its first entry of term 2, and has not received a reply yet.
     fn leader(earlier_entry_count: Index) -> Self {
         let mut server = Self::follower(earlier_entry_count);
         server.advance_clock(server.raft.deadline());
@@ -85,7 +86,7 @@ fn entry(index: Index) -> Entry<Op> {
     }
 }
 
-/// Creates an AppendEntries request whose preceding entry, if any, is from term 1.
+/// Creates an AppendEntries request. The entry at `prev_log_index`, if there is one, is from term 1.
 fn append_request(prev_log_index: Index, entries: Vec<Entry<Op>>) -> Rpc<Op> {
     Rpc::AppendEntries {
         prev_log_index,
@@ -136,9 +137,9 @@ fn follower_sends_interim_ack_only_within_the_slow_write_limit() {
     assert_eq!(messages_after(limit), []);
 }
 
-/// During a write, a follower acknowledges only the durable entries that match its leader's log. Until a new term is
-/// durable, the follower knows only which entries match the previous leader's log. The new leader may have different
-/// entries, so the follower must not reply.
+/// During a write, a follower acknowledges only the durable entries that match its leader's log. Here, `n2` has just
+/// become the leader. Until the new term is durable, the follower knows only which entries match the log of the
+/// previous leader. `n2` may have different entries, so the follower must not reply.
 #[test]
 fn follower_does_not_reply_until_the_new_term_is_durable() {
     let mut follower = Server::follower_with_durable_entry();
@@ -161,7 +162,7 @@ fn leader_does_not_resend_acked_entries_after_a_late_conflict() {
     leader.receive("n1", 2, reply(empty_log_conflict));
     let messages = leader.raft.output().messages;
     let [(_, Packet { rpc, .. })] = &messages[..] else {
-        panic!("expected one probe: {messages:?}");
+        panic!("expected one message: {messages:?}");
     };
     let resumes_after_entry_1 = matches!(
         rpc,
@@ -180,6 +181,7 @@ fn forwarding_follower_is_notified_of_commit_immediately() {
     let commands = vec![Op("x".to_owned())];
     leader.receive("n4", 2, Rpc::Propose { commands });
     leader.raft.output();
+    // The command is entry 2, because the leader appended entry 1 when it was elected.
     for follower in ["n1", "n2"] {
         leader.receive(follower, 2, reply(Appended::Matched(2)));
     }

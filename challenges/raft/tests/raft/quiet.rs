@@ -1,6 +1,6 @@
 //! Tests idle Raft servers. A server is *quiet* if it has no work to do and its log matches the logs of its peers. An
-//! application may stop calling `tick` on a quiet server. Before it starts ticking again, it must call `resume`, which
-//! resets the server's timers.
+//! application may stop calling `tick` on a quiet server. Before the next `tick`, the application must then call
+//! `resume`, which resets the server's timers.
 
 use std::time::Duration;
 

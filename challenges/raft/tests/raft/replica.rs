@@ -16,7 +16,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::controlled_node::ControlledNode;
 
-/// A replica that polls one sync more often than this is in a busy loop. Heartbeats cause only a few dozen polls.
+/// If a replica polls the future of one `sync` call more than this many times, the replica is in a busy loop.
+/// Heartbeats cause only a few dozen polls.
 const MAX_POLLS_PER_SYNC: u32 = 1000;
 
 /// A disk on which `sync` succeeds `syncs_left` times and then fails. A sync also fails if the replica polls it in a
@@ -176,7 +177,11 @@ fn disk_failure_terminates_the_node_with_an_error() {
         .block_on(LocalSet::new().run_until(scenario));
 }
 
-/// A leader sends heartbeats only during the first 3 s of a write. For the rest of the write it must sleep.
+/// A leader sends heartbeats only during the first 3 s of a disk write. It must then sleep until the write ends. If it
+/// busy-loops instead, `FailingDisk` fails the write.
+///
+/// A replica sleeps for at most one hour at a time. It must not mistake that limit for an absolute wake-up time. After
+/// two hours of uptime, such a time would be in the past, and the replica would busy-loop.
 #[test]
 fn replica_sleeps_during_a_slow_write_after_hours_of_uptime() {
     let disks = Disks::default();

@@ -1,11 +1,11 @@
-//! Runs Raft under random schedules. Checks the five safety properties from Figure 3 of the Raft paper, and also checks
-//! that no read is stale.
+//! Runs Raft under random *schedules* (sequences of events). Checks the five safety properties from Figure 3 of the
+//! Raft paper, and also checks that no read is stale.
 //!
 //! The schedules lose, duplicate and reorder messages. They also include diverging clocks, slow disk writes, crashes at
 //! any moment, snapshots, configuration changes and lost disks.
 //!
-//! A server collects its new disk records and outgoing messages in an *output*. The test takes each output, writes the
-//! records to disk, and sends the messages.
+//! A server does no I/O itself. Instead, it produces an *output*, which holds records to persist and messages to send.
+//! The test takes each output from the server, writes the records to disk, and sends the messages.
 
 use std::time::Duration;
 
@@ -45,8 +45,8 @@ enum DiskFaults {
 /// The probabilities of events. Each schedule gets its own random probabilities, because some bugs appear only with an
 /// unusual mix of events.
 struct Weights {
-    /// The relative frequency of each kind of step. In order, the kinds are `deliver`, a clock tick, `propose`, `read`,
-    /// `crash`, `restart_or_compact` and `change_voters`.
+    /// The relative frequency of each kind of step. The array elements correspond to `deliver`, a clock tick,
+    /// `propose`, `read`, `crash`, `restart_or_compact` and `change_voters`.
     steps: [u32; 7],
     /// Maximum length of a clock tick. A tick that exceeds the election timeout starts an election.
     max_tick_ms: u64,
@@ -55,7 +55,7 @@ struct Weights {
     loss_probability: f64,
     /// The probability that a step starts or heals a partition.
     partition_probability: f64,
-    /// The probability that the test takes the affected server's output at the end of a step.
+    /// The probability that the test takes a server's output right after a step on that server.
     output_probability: f64,
     /// The probability that the disk write for an output remains in progress after the step ends.
     slow_write_probability: f64,
@@ -189,8 +189,8 @@ impl Schedule {
 
     /// Crashes a random server. The server loses any output that the test has not taken yet.
     ///
-    /// With `DiskFaults::DiskLoss`, the server also loses its disk if all other servers are *repaired*. A server is
-    /// repaired once it has been admitted and has recovered all entries that it may have lost.
+    /// With `DiskFaults::DiskLoss`, the server also loses its disk, provided that all other servers are *repaired*. A
+    /// server is repaired if it is admitted and has recovered from any earlier disk loss.
     fn crash(&mut self) -> usize {
         let i = self.random_server();
         let server = &self.cluster.servers[i];
@@ -283,8 +283,8 @@ impl Schedule {
         i
     }
 
-    /// Makes a leader attempt a configuration change: add a learner, promote the learner to a voter, or remove a voter.
-    /// Raft refuses most of these attempts.
+    /// Makes a leader attempt a configuration change: add a learner (a non-voting server), promote the learner to a
+    /// voter, or remove a voter. Raft refuses most of these attempts.
     fn change_voters(&mut self) -> usize {
         let (search_start, target) = (self.random_server(), self.random_server());
         let count = self.cluster.servers.len();
@@ -298,9 +298,9 @@ impl Schedule {
         let is_removal = self.rng.random_bool(0.5);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
             if is_removal && self.disk_faults == DiskFaults::DiskLoss && raft.voters().len() <= 3 {
-                // Skip the removal, to keep at least three voters. With only two voters, the loss of one disk would
-                // prevent any election. The server without a disk would then wait for the most up-to-date log, and that
-                // log might be on a removed server.
+                // Skip the removal, to keep at least three voters. If one of only two voters lost its disk, the other
+                // could not win an election alone. In that situation, the admission protocol allows votes only for the
+                // most up-to-date log on any server. If a removed server had that log, the cluster could not recover.
             } else if is_removal {
                 let is_removed = raft.remove_voter(&id).is_ok();
                 self.counts.removed_leaders += usize::from(is_removed && i == target);

@@ -16,7 +16,7 @@ use raft::{Appended, Config, Entry, Record, Rpc};
 struct Scenario {
     cluster: Cluster,
     invariants: Invariants,
-    /// The links that have been cut, as `(receiver, sender)` pairs. A cut link drops all messages.
+    /// The links that have been cut, as `(receiver, sender)` pairs. All messages on these links are dropped.
     blocked_links: Vec<(usize, usize)>,
     /// The transcript of the current directive.
     transcript: String,
@@ -40,7 +40,8 @@ impl Scenario {
         writeln!(self.transcript, "{text}").expect("writing to a string cannot fail");
     }
 
-    /// Processes a server's output (its disk records, messages and committed entries), and adds it to the transcript.
+    /// Processes a server's output and adds it to the transcript. The output includes disk records, messages and
+    /// committed entries.
     fn process_output(&mut self, i: usize) {
         let name = self.cluster.names[i].clone();
         let first_new_message = self.cluster.network.len();
@@ -192,8 +193,8 @@ impl Scenario {
         self.transcribe_line(&text);
     }
 
-    /// Delivers all messages that are addressed to a server. The server begins the resulting disk write, but does not
-    /// finish it.
+    /// Delivers all messages that are addressed to server `to`. The server begins the resulting disk write, but does
+    /// not finish it.
     fn deliver_with_slow_write(&mut self, to: usize) {
         for message in std::mem::take(&mut self.cluster.network) {
             if message.to == to {
@@ -299,7 +300,6 @@ impl Scenario {
         self.transcript.clone()
     }
 
-    /// Runs a directive on one server.
     fn run_on_server(&mut self, i: usize, directive: &str, values: Vec<String>) {
         let numbers = || values.iter().map(|value| value.parse().expect("a number"));
         match directive {

@@ -81,7 +81,9 @@ impl ControlledNode {
 
     /// Delivers a line of input, and then runs the node for one millisecond.
     pub fn deliver(&self, line: String) {
-        self.input.send(line.into_bytes()).expect("the node runs");
+        self.input
+            .send(line.into_bytes())
+            .expect("the node is still running");
         self.run_for(Duration::from_millis(1));
     }
 

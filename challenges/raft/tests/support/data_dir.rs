@@ -1,5 +1,5 @@
-//! Helpers for testing how a node program handles corrupted files, missing files and locking in its data directory.
-//! They use the real file system.
+//! Helpers for testing how a node uses its data directory. The tests cover corrupted files, missing files and locking,
+//! all on the real file system.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -40,7 +40,7 @@ impl DataDir {
     }
 
     /// Creates a data directory from the fixture `tests/data-0.1.0` of the package under test. The fixture comes from
-    /// release 0.1.0, which did not yet write the file `raft.synced`.
+    /// release 0.1.0, so it lacks `raft.synced`, the file that records how much of the log is durable.
     pub fn from_earlier_release(make_node: NodeFactory) -> Self {
         let dir = Self::empty(make_node);
         let fixture_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.1.0/n0");
@@ -84,8 +84,8 @@ impl DataDir {
         Ok(requests.iter().map(run_request).collect())
     }
 
-    /// Asserts that corruption never silently changes the replies to `reads`. Returns the replies that the node gives
-    /// when its files are intact.
+    /// Asserts that corrupted files never silently change the node's replies to the read requests in `reads`. Returns
+    /// the replies that the node gives when its files are intact.
     ///
     /// This method tries each corruption from `corrupted_copies` in turn. The node must either give the same replies or
     /// refuse to start. If it refuses, its error message must name the directory, and all files must be unchanged.
@@ -156,7 +156,8 @@ pub fn assert_second_process_exits(program: &str) {
 
     let mut second = start("n0");
     assert!(!second.wait_for_init_ok());
-    // Keep stdin open, so that the lock is the only reason for the process to exit.
+    // `wait` would close the child's stdin. Keep stdin open, so that the process has no reason to exit other than the
+    // locked directory.
     let _stdin = second.child.stdin.take();
     assert_eq!(
         second.child.wait().expect("the process exits").code(),
@@ -175,7 +176,7 @@ pub fn assert_second_process_exits(program: &str) {
     assert!(start("n0").wait_for_init_ok());
 }
 
-/// A node process to which the `init` message has been sent. The process is killed when this struct is dropped.
+/// A node process that has been sent an `init` message. The process is killed when this struct is dropped.
 struct Process {
     child: Child,
     /// Kills the process if it hangs.

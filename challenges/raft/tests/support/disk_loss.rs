@@ -19,7 +19,7 @@ const RECOVERED_AT: Duration = secs(14);
 /// A function that creates the node under test, given the node's disk.
 type NodeFactory<N> = fn(&Context, MemoryDisk) -> N;
 
-/// Restarts the three nodes of a cluster one after another, including the leader, so that each loses its disk. Asserts
+/// Restarts all three nodes of a cluster, one after another. Each node, including the leader, loses its disk. Asserts
 /// that the cluster stays correct and recovers.
 pub fn assert_survives_rolling_disk_loss<N: IntoNode + 'static>(
     make_node: NodeFactory<N>,

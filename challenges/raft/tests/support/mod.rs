@@ -1,4 +1,4 @@
-//! Test helpers for the programs that depend on the `raft` crate for storage. Each program's tests include this module
+//! Test helpers for programs that store their data with the `raft` crate. Each program's tests include this module
 //! through a `#[path]` attribute.
 
 pub mod controlled_node;

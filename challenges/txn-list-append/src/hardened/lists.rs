@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use raft::{ExactJson, StateMachine};
 use serde::{Deserialize, Serialize};
 
-/// Micro-operations that take effect together.
+/// A sequence of reads and appends that take effect atomically.
 pub type Transaction = Vec<MicroOp>;
 
 /// A micro-operation, which consists of a function, a key and a value. On the wire, an append is `["append", key, 3]`.
@@ -28,7 +28,7 @@ pub(crate) fn is_read_only(txn: &[MicroOp]) -> bool {
     txn.iter().all(|MicroOp(f, ..)| *f == Function::R)
 }
 
-/// All lists, by key. Keys are stored as JSON text, so that `1` and `"1"` differ.
+/// All lists, by key. Keys are stored as JSON text, so the number `1` and the string `"1"` are different keys.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Lists(BTreeMap<String, Vec<ExactJson>>);
 
@@ -38,7 +38,7 @@ impl Lists {
         txn.iter().map(|op| self.read(op)).collect()
     }
 
-    /// Executes a single read. The returned micro-operation holds the list as its value.
+    /// Executes a single read. The value of the returned micro-operation is the list that was read.
     fn read(&self, MicroOp(f, key, _): &MicroOp) -> MicroOp {
         let list = self.0.get(key.as_str());
         let list = list.map_or_else(ExactJson::null, |list| ExactJson::array(list));

@@ -1,7 +1,7 @@
 //! Step 4, the final solution: a replicated log of transactions.
 //!
 //! The [`raft`] crate replicates the log, as in the lin-kv lesson. A whole transaction goes into one log entry, which
-//! makes the transaction atomic. All that is left for this file is to decide which transactions need a log entry.
+//! makes the transaction atomic. This module only has to decide which transactions need a log entry.
 
 pub mod lists;
 
@@ -51,7 +51,7 @@ impl Node for RaftNode {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let txn = match request {
-            // A read-only transaction needs no log entry. `read` only waits until this replica is known to be current.
+            // A read-only transaction needs no log entry. `read` waits until this replica is up to date.
             Request::Txn { txn } if lists::is_read_only(&txn) => {
                 self.0.read(|lists| lists.view(&txn)).await?
             }

@@ -1,6 +1,6 @@
 //! Step 1 of the list-append lesson: store each list under its own key in lin-kv.
 //!
-//! **Wrong**: transactions are not atomic, so a client may see one append of another transaction but miss the next.
+//! **Wrong**: transactions are not atomic, so a reader may see only some of a transaction's appends.
 
 use glomers::prelude::*;
 use raft::ExactJson;

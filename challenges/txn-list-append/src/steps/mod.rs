@@ -1,5 +1,5 @@
-//! The lesson develops its solution in steps. `keys` is step 1, `whole` is step 2, and `node` is the code that they
-//! share.
+//! The lesson in `README.md` develops its solution in steps. Module `keys` is step 1, and module `whole` is step 2.
+//! Module `node` contains their shared code.
 
 pub mod keys;
 pub mod node;

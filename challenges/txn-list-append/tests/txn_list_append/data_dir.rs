@@ -21,7 +21,7 @@ fn corruption_never_loses_appends_in_a_legacy_directory() {
     dir.run_requests(&[append]).expect("the node starts");
     let read = json!({"type": "txn", "txn": [["r", 1, null]]});
     // This call tries many corruptions of the directory. After each corruption, the node must either answer the read
-    // correctly or refuse to start. The call returns the replies from the intact directory.
+    // correctly or refuse to start. `replies` holds the node's replies when the directory is intact.
     let replies = dir.assert_no_silent_data_loss(&[read]);
     assert_eq!(replies[0]["txn"], json!([["r", 1, [10, 20]]]));
 }

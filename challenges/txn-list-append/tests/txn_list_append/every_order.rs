@@ -1,4 +1,5 @@
-//! Exhaustive search: explores every schedule (possible order) of a few events in a small cluster.
+//! Tests a small cluster by exhaustive search. A *schedule* is one possible order of events, such as message
+//! deliveries. The search tries every schedule.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
@@ -6,9 +7,9 @@ use eddy_bench::workload;
 
 use crate::root_pointer_node;
 
-/// Three nodes run the one-file solution (`simple.rs`). To commit their clients' transactions, the nodes race to
-/// compare-and-set the database's root pointer in lin-kv. In long test runs, such as `make sim`, a schedule may also
-/// contain one crash and one timeout.
+/// Three nodes run the one-file solution (`simple.rs`), which stores a pointer to the database's root in Maelstrom's
+/// lin-kv service. To commit a transaction, a node must compare-and-set that pointer, so the nodes race with each
+/// other. In long test runs, such as `make sim`, a schedule may also contain one crash and one timeout.
 #[test]
 fn transactions_are_strictly_serializable_in_every_schedule() {
     let scope = Scope::new().in_long_runs(|scope| scope.crashes(1).timeouts(1));

@@ -1,6 +1,7 @@
 //! Checks that transactions stay strictly serializable under faults, and measures the cost of a transaction. The tests
 //! cover two solutions. The *Raft* solution appends transactions to a replicated log. The *root-pointer* solution
-//! stores the database in lin-kv, and commits by swapping a root pointer with compare-and-set.
+//! stores the database in Maelstrom's lin-kv service. One key, the root pointer, identifies the current version, and a
+//! transaction commits by swapping that pointer with compare-and-set.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -34,7 +35,7 @@ use txn_list_append::{Database, REQUEST_TIMEOUT, RaftNode};
 /// The length of the fault-free period at the end of a run.
 const FAULT_FREE_TAIL: Duration = secs(6);
 
-/// The maximum recovery time after the last fault.
+/// The time that the cluster may take to recover after the last fault.
 const MAX_RECOVERY_TIME: Duration = secs(2);
 
 /// Duration of a run.
@@ -61,8 +62,8 @@ fn load() -> Load {
         .time_limit(TIME_LIMIT)
 }
 
-/// Prints a run's metrics on one line, for use in the README. In `scenario`, the Raft solution is labeled "log" and the
-/// root-pointer solution is labeled "root".
+/// Prints a run's metrics on one line, for use in the README. `scenario` is the line's label, in which "log" stands for
+/// the Raft solution and "root" for the root-pointer solution.
 fn print_metrics(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: {:?} median, {:?} p99, {:.2} msgs/op, ok {:.3}",
@@ -216,6 +217,7 @@ fn combined_faults_preserve_strict_serializability() {
         let run = run_with_faults(seed, faults);
         print_metrics("log, everything", &run);
         let net = run.net();
+        // `dropped` counts the messages that a partition blocked, and `lost` counts random message loss.
         for count in [net.dropped, net.lost, net.duplicated, net.delayed] {
             assert!(count > 0, "{net:?}");
         }

@@ -1,4 +1,4 @@
-//! Tests recovery from lost disks and from *outages*. An outage is a fault, such as a crash or a partition, that is
+//! Tests recovery from lost disks and from *outages*. An outage is a fault such as a crash or a partition. It is
 //! injected while the cluster is idle. `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
@@ -24,9 +24,9 @@ fn make_load() -> Load {
 fn cluster_recovers_from_every_outage_in_time() {
     for node_count in [3, 5] {
         let bounds = Bounds {
-            // After the outage ends, every node must serve requests within this time.
+            // The maximum time from the end of an outage until every node serves requests again.
             recovery: secs(3),
-            // While a minority is down or cut off, the majority must serve requests within this time.
+            // The maximum time from the start of an outage until the unaffected majority serves requests again.
             failover: secs(4),
         };
         let make_cluster = |seed| {

@@ -18,6 +18,7 @@ fn send_transactions(txns: &[&str]) -> Vec<String> {
             let options = Options::with_request_timeout(Duration::from_secs(4));
             RaftNode::new(cx, disk, options)
         };
+        // `Seams::simulated` gives the node a simulated clock and a fixed random seed.
         let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
         let init = r#""type":"init","node_id":"n1","node_ids":["n1"]"#.to_owned();
         let txns = txns

@@ -1,7 +1,7 @@
 //! The hardened solution to the `txn-rw-register` workload. This solution tolerates node restarts.
 //!
 //! A transaction's *write set* contains its last write to each register. In periodic rounds, nodes send each other
-//! their new write sets. A node that has restarted also receives the older write sets again.
+//! their new write sets. A node that restarts loses its state, so its peers send it the older write sets again.
 //!
 //! Each register holds the value with the latest timestamp, so a node's state depends only on which write sets it has
 //! received. Three properties follow:
@@ -12,7 +12,7 @@
 //! * A transaction's timestamp is later than the timestamp of every value that it may have read, so transactions
 //!   cannot read from each other in a cycle.
 //!
-//! This is *read atomic* isolation, which is slightly stronger than monotonic atomic view. DESIGN.md explains which
+//! This is *read atomic* isolation, which is slightly stronger than monotonic atomic view. `DESIGN.md` explains which
 //! anomalies this level permits, and why a system that stays available under a partition cannot do much better.
 
 pub(crate) mod integer;
@@ -54,7 +54,7 @@ pub enum Request {
 pub enum Reply {
     /// The transaction has committed.
     TxnOk {
-        /// The requested reads and writes, with the read values filled in.
+        /// The reads and writes from the request. Each read now holds its result.
         txn: Vec<MicroOp>,
     },
 }
@@ -72,9 +72,9 @@ pub struct WriteSet {
 impl Item for WriteSet {
     type Key = Key;
 
-    /// Returns the keys of the written registers. The `dissemination` crate stops sending this write set once newer
-    /// write sets from the same node have overwritten all of these registers. A node that never received this write set
-    /// gets the newer write sets instead, so it never sees a partial transaction.
+    /// Returns the keys of the written registers. Once newer write sets from the same node have overwritten all of
+    /// these registers, the `dissemination` crate stops sending this write set. A peer that missed it gets the newer
+    /// write sets instead. The newer write sets cover the same registers, so the peer never sees a partial transaction.
     fn keys(&self) -> Vec<Key> {
         self.writes.iter().map(|(key, _)| *key).collect()
     }

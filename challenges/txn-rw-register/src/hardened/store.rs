@@ -32,9 +32,9 @@ impl Store {
             .collect()
     }
 
-    /// Applies the writes of one transaction, except to registers that already hold a later write.
+    /// Applies the writes of one transaction. Skips a write if its register already holds a later write.
     ///
-    /// This is commutative, associative and idempotent, since timestamps are unique and the latest wins.
+    /// This merge is commutative, associative and idempotent, because timestamps are unique and the latest write wins.
     pub(crate) fn apply(&mut self, timestamp: Timestamp, writes: &[Write]) {
         for &(key, value) in writes {
             let stored = self.0.entry(key).or_insert((timestamp, value));
@@ -44,8 +44,8 @@ impl Store {
         }
     }
 
-    /// Overwrites registers unconditionally, so the last write to arrive wins. This method is for the lesson's early
-    /// implementations, which have no clock. It therefore stores a placeholder timestamp.
+    /// Overwrites registers unconditionally, so the last write to arrive wins. Only steps 1 to 3 of the README's lesson
+    /// use this method. Those steps have no clock, so the stored timestamp is a placeholder.
     pub(crate) fn overwrite(&mut self, writes: &[Write]) {
         let writes = writes.iter();
         self.0
@@ -90,8 +90,8 @@ mod tests {
         assert_eq!(Store::default().read(1.into()), None);
     }
 
-    /// Three of the write sets have the same time, 2. The test therefore also checks that such ties are broken
-    /// consistently, for every register and every delivery order.
+    /// A write set holds the writes of one transaction. Three of the write sets below have the same `time`, so the test
+    /// also checks that the delivery order does not affect how ties are broken.
     #[test]
     fn reordered_and_duplicated_write_sets_yield_the_same_state() {
         let write_sets = [

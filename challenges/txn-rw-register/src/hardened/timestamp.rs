@@ -9,7 +9,7 @@ use glomers::Context;
 /// The timestamp of a transaction. Timestamps are unique.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp {
-    /// A reading of the node's [`Clock`]. Readings are unique on each node until that node restarts.
+    /// A reading of the node's [`Clock`]. A node never gets the same reading twice, unless it restarts.
     pub(crate) time: u64,
     /// The node that executed the transaction, and the node's incarnation (a number that changes on every restart).
     /// This field breaks ties between equal clock readings.
@@ -30,8 +30,8 @@ impl Default for Timestamp {
 }
 
 impl Timestamp {
-    /// Returns the timestamp of a transaction that `node` executed at `time`. The incarnation is always 0, so these
-    /// timestamps are unique only if nodes never restart.
+    /// Returns the timestamp of a transaction that `node` executed at `time`. This constructor always sets the
+    /// incarnation to 0, so its timestamps may repeat if a node restarts.
     pub(crate) fn for_node(time: u64, node: &str, cx: &Context) -> Self {
         let node = cx.nodes().iter().position(|id| **id == *node);
         let origin = Origin {
@@ -44,18 +44,18 @@ impl Timestamp {
 
 /// A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014).
 ///
-/// Like a Lamport clock, it is ahead of every timestamp that this node has seen. That alone is enough for transaction
-/// isolation.
+/// Like a Lamport clock, it stays ahead of every timestamp that this node has seen. Transaction isolation requires only
+/// this property.
 ///
 /// The clock is also never behind the wall clock, so that the order of transactions follows real time, as users expect.
-/// A plain Lamport clock only counts transactions, which causes two problems. After a partition, writes from the busier
-/// side would overwrite more recent writes from the other side. A restarted node would count from zero, so older writes
-/// would overwrite its new writes until it heard from another node.
+/// A plain Lamport clock would only count transactions, and that would cause two problems. After a partition, writes
+/// from the busier side would overwrite more recent writes from the other side. A restarted node would count from zero,
+/// so older writes would overwrite its new writes until it heard from another node.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     /// The latest time that `tick` returned or `observe` received, in microseconds since the Unix epoch. Each tick
-    /// advances this time by at least one microsecond. Ticks alone cannot outrun the wall clock, because a node needs
-    /// more than a microsecond per transaction.
+    /// advances this time by at least one microsecond. These increments do not make the clock drift ahead of the wall
+    /// clock, because a transaction takes more than a microsecond of real time.
     last: Cell<u64>,
 }
 

@@ -1,7 +1,7 @@
-//! Step 5 of the lesson: order transactions with a hybrid logical clock, which is a Lamport clock that also keeps up
-//! with the wall clock. Of two conflicting writes, the more recent one now wins.
+//! Step 5 of the lesson: order transactions with a hybrid logical clock. This is a Lamport clock that never falls
+//! behind the wall clock. If two writes conflict, the one that is later in real time now wins.
 //!
-//! As in step 4, each write transaction costs two messages per peer: one with the writes, and an acknowledgement.
+//! As in step 4, a transaction that writes costs two messages per peer: the writes and their acknowledgement.
 
 use glomers::prelude::*;
 

@@ -1,7 +1,8 @@
 //! Step 4 of the lesson: order transactions with a Lamport clock (a counter), and let the greatest timestamp win.
 //!
-//! Replicas converge. But the clocks count transactions, so during a partition they advance faster on the side with
-//! more transactions. An old write from that side can then win over a more recent write from the other side.
+//! The replicas now converge. However, a Lamport clock counts transactions rather than time. During a partition, the
+//! clocks on the busier side advance faster, so an old write from that side can overwrite a newer write from the other
+//! side.
 
 use glomers::prelude::*;
 
@@ -15,8 +16,8 @@ use crate::steps::writes::deliver_to_all;
 /// Replicates the writes of each transaction, along with a Lamport timestamp.
 #[derive(Default)]
 pub struct Counters {
-    /// A `Clock` is a Lamport clock that also keeps up with the wall clock. This step disables that feature by always
-    /// passing a wall-clock time of zero.
+    /// `Clock` normally also follows the wall clock. This step always passes a wall-clock time of zero to `tick`, which
+    /// leaves a plain Lamport clock.
     clock: Clock,
 }
 
@@ -46,8 +47,8 @@ pub(super) fn commit_at(
     }
 }
 
-/// Applies another node's write set. Also advances `clock`, so that this node's future transactions get later
-/// timestamps than these writes.
+/// Applies another node's write set. Also advances `clock`, so that this node's future transactions are ordered after
+/// that write set.
 pub(super) fn apply_remote(clock: &Clock, message: &Install, store: &mut Store, cx: &Context) {
     let time = message.at.unwrap_or_default();
     clock.observe(time);

@@ -1,5 +1,5 @@
-//! Step 3 of the lesson: replicate all writes of a transaction in one message. These writes are the transaction's
-//! *write set*.
+//! Step 3 of the lesson: replicate each transaction's *write set* in one message. The write set holds the transaction's
+//! last write to each register.
 //!
 //! **Wrong**: if two replicas receive the same write sets in different orders, the replicas diverge.
 
@@ -25,7 +25,7 @@ impl Step for WriteSets {
     }
 }
 
-/// Returns a transaction's last write to each register. Its earlier writes must not be replicated, because other nodes
+/// Returns a transaction's last write to each register. Earlier writes must not be replicated, because other nodes
 /// could then read intermediate values.
 pub(crate) fn write_set(writes: Vec<Write>) -> Vec<Write> {
     let last_writes: BTreeMap<Key, Integer> = writes.into_iter().collect();

@@ -1,5 +1,6 @@
-//! Runs several node implementations against the adversary, a fault injector that watches the run to choose its
-//! targets. An implementation is called a *strategy*, and is selected by a `Variant`.
+//! Runs several node implementations against the *adversary*. The adversary is a fault injector that chooses its
+//! targets by watching the run. Each implementation is called a *strategy*, and the enum `Variant` lists the
+//! strategies.
 
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
@@ -11,7 +12,7 @@ use crate::load::{assert_no_partial_transactions, txn_load};
 use crate::transaction::Transactions;
 
 /// Returns a swarm (a set of runs with randomly generated clusters and faults). Short runs are sufficient, because the
-/// protocol has no elections to wait for. Kills are excluded, because nodes do not persist their state.
+/// nodes have no elections to wait for. Kills are excluded, because nodes do not persist their state.
 fn swarm() -> Swarm {
     crate::swarm::swarm()
         .clients_per_node(1..=1)

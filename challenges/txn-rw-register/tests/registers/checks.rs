@@ -1,9 +1,9 @@
 //! Finds anomalies that the workload's standard checker cannot detect.
 //!
-//! A register does not keep its earlier values. If no read separates two writes, the history does not show which write
-//! came first, so the standard checker cannot order them. The checks in this module also use the *final reads*, which
-//! read every register at the end of a run. The final reads reveal each register's last write, which must have followed
-//! all other writes to that register.
+//! A register does not keep its earlier values. If two writes have no read between them, the standard checker cannot
+//! tell from the history which write came first. The checks in this module also use the *final reads*, which read every
+//! register at the end of a run. The final reads reveal each register's last write, which must have followed all other
+//! writes to that register.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -83,8 +83,8 @@ pub fn find_write_cycle(transactions: &Transactions, state: &FinalState) -> Opti
 }
 
 /// Finds fractured reads, in which a reader sees some of a transaction's writes but misses others. *Read atomic*
-/// forbids all fractured reads. *Monotonic atomic view* is weaker: the reader may miss a write as long as it has not
-/// yet seen any write of that transaction.
+/// forbids all fractured reads. *Monotonic atomic view* is weaker: it constrains only the reads that come after the
+/// reader has first seen one of the transaction's writes.
 pub fn find_fractured_reads(transactions: &Transactions) -> Vec<String> {
     let mut anomalies = Vec::new();
     for transaction in &transactions.all {
@@ -113,8 +113,9 @@ fn predates_write(writer: &Transaction, key: i64, value: Option<i64>) -> bool {
     value.is_none() || writer.reads.get(&key) == Some(&value)
 }
 
-/// Finds violations of last-write-wins, in which a register's final value comes from an earlier write although a later
-/// write succeeded. A write counts as earlier if it completed more than `tolerance` before the other write was invoked.
+/// Finds lost writes, which violate last-write-wins. A successful write is lost if the register's final value comes
+/// from an earlier write. A write counts as earlier if it completed more than `tolerance` before the other write was
+/// invoked.
 pub fn find_lost_writes(
     transactions: &Transactions,
     state: &FinalState,

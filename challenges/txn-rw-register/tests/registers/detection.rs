@@ -1,6 +1,6 @@
-//! Tests that the checks in module `checks` catch broken nodes. These checks supplement the workload's checker, which
-//! misses some violations of the requested isolation level. The broken nodes come from module `mutants` and from the
-//! lesson's deliberately wrong steps.
+//! Tests that the functions in the `checks` module catch broken nodes. These functions supplement the workload's
+//! checker, which misses some violations of the requested isolation level. The broken nodes are deliberately wrong
+//! implementations from the lesson (README.md) and from the `mutants` module.
 
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
@@ -13,10 +13,10 @@ use crate::load::{assert_checker_accepts, txn_load};
 use crate::mutants::DirtyWrites;
 use crate::transaction::Transactions;
 
-/// Monotonic atomic view forbids partially visible transactions. However, for that model the workload's checker looks
-/// only for violations of read committed. It notices a partially visible transaction only if the transaction writes the
-/// same register twice. No transaction here does that, so the checker accepts the run. Only `find_fractured_reads`
-/// reports the anomaly.
+/// The consistency model *monotonic atomic view* forbids partially visible transactions. However, when the workload's
+/// checker tests this model, it looks only for violations of *read committed*. To be caught, a partially visible
+/// transaction would have to write the same register twice. No transaction here does that, so the checker accepts the
+/// run. Only `find_fractured_reads` reports the anomaly.
 #[test]
 fn partial_transactions_are_detected() {
     for_each_seed(|seed| {
@@ -32,7 +32,7 @@ fn partial_transactions_are_detected() {
             .latency(Latency::exponential(ms(50)))
             .run(load);
         run.assert_valid();
-        // The workload's checker also accepts the run as read atomic.
+        // The workload's checker also accepts the run under the *read atomic* model.
         assert_checker_accepts(&run, "read-atomic");
         assert_ne!(
             find_fractured_reads(&Transactions::from_history(run.history())),
@@ -47,7 +47,7 @@ fn partial_transactions_are_detected() {
 fn dirty_writes_are_detected() {
     for_each_seed(|seed| {
         // Use few registers, so that many transactions conflict. Allow few writes per register, so that a large share
-        // of the writes produce a final value.
+        // of the writes are the last write to their register.
         let load = txn_load("read-uncommitted").key_count(3);
         let load = load.max_writes_per_key(3).max_txn_length(6);
         let run = Simulation::new(seed)

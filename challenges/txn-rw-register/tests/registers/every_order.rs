@@ -10,10 +10,12 @@ use txn_rw_register::Registers;
 /// One client writes two registers in each of its transactions, while another client reads both registers.
 #[test]
 fn reads_are_atomic_in_every_schedule() {
-    // Each schedule may contain one timeout. Long test runs, such as `make sim`, allow two timeouts.
+    // A timeout is an event in which one node's timers fire. Each schedule may contain one timeout, or two in the long
+    // version of the test (`make sim`).
     let scope = Scope::new().timeouts(1);
     let scope = scope.in_long_runs(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
+        // The nodes replicate their writes every 100 ms.
         let make_node = |cx: &Context| Registers::new(cx, ms(100));
         let load = Load::of(workload::TxnRwRegister)
             .consistency_model("monotonic-atomic-view")

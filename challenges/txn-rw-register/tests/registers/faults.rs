@@ -53,8 +53,8 @@ fn load() -> Load {
         .concurrency(10)
 }
 
-/// Asserts that every transaction succeeds, that isolation holds, and that no write is lost. A write is lost if an
-/// earlier, non-concurrent write wins over it.
+/// Asserts that every transaction succeeds, that isolation holds, and that no write is lost. A write is lost if the
+/// register ends up with the value of an older write, one that completed before the lost write began.
 fn assert_totally_available(run: &Run) {
     assert_eq!(run.ok_fraction(), 1.0);
     let (transactions, state) = assert_read_atomic(run);
@@ -133,9 +133,9 @@ fn pauses_do_not_affect_isolation() {
     run_with_faults(schedules, |run| run.pauses() > 2, assert_isolated);
 }
 
-/// A killed node loses the transactions that it has not replicated yet. No partial transaction remains, because the
-/// other nodes have seen none of the lost writes. The final reads of all nodes must agree, which shows that the
-/// restarted nodes have caught up.
+/// A killed node loses the transactions that it has not replicated yet. Each of those transactions is lost as a whole,
+/// so atomicity still holds. The final reads of all nodes must agree, which shows that the restarted nodes have caught
+/// up.
 #[test]
 fn nodes_converge_after_kills() {
     let schedules = || vec![Kill::one().every(secs(2))];

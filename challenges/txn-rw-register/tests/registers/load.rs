@@ -1,4 +1,4 @@
-//! The client load and the assertions that are shared by the tests of this crate.
+//! Shared test helpers that generate client load and check the results.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub fn txn_load(model: &str) -> Load {
         .final_operation(reads.with("final?", true))
 }
 
-/// Returns a node of the hardened solution, with default options.
+/// Returns a node that runs this crate's final solution with default options.
 pub fn node(cx: &Context) -> Registers {
     Registers::new(cx, ROUND_INTERVAL)
 }
@@ -77,6 +77,7 @@ pub fn assert_no_partial_transactions(run: &Run) -> (Transactions, FinalState) {
     (transactions, state)
 }
 
-/// The margin for deciding that one write happened before another. Three timestamps are involved, and each may be off
-/// by 1 ms: a node's wall clock reading, an invocation time and a completion time.
+/// The minimum gap between two writes for the tests to treat them as sequential rather than concurrent. It allows for
+/// an error of 1 ms in each of three timestamps: the first write's completion time, the second write's invocation time,
+/// and a node's wall clock reading.
 pub const CLOCK_TOLERANCE: Duration = Duration::from_millis(3);

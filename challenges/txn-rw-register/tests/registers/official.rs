@@ -15,13 +15,13 @@ use crate::load::{
 fn run_official_load(seed: Seed, nodes: usize, has_partition: bool, model: &str) -> Run {
     let mut simulation = Simulation::new(seed).nodes(nodes, node);
     if has_partition {
-        // Split the cluster into halves, because no other kind of partition cuts a link in a two-node cluster.
+        // Split the cluster into halves. With only two nodes, the other kinds of partition would not cut any link.
         simulation = simulation.nemesis(Partition::halves().every(secs(5)));
     }
     let load = txn_load(model).rate(1000.0).concurrency(2 * nodes);
     let run = simulation.run(load.time_limit(secs(20)));
     assert_eq!(run.ok_fraction(), 1.0);
-    // The run should have about 20,000 transactions, each with two history entries.
+    // Expect about 40,000 history entries: two for each of the 20,000 transactions. The bound leaves a margin.
     assert!(run.history().len() > 30_000, "too few transactions");
     run
 }
@@ -52,8 +52,8 @@ fn two_nodes_converge_within_the_message_budget() {
     });
 }
 
-/// Runs the partition tests of challenge 6b (read uncommitted) and challenge 6c (read committed). Also checks monotonic
-/// atomic view, which is the next stronger consistency model.
+/// Runs the partition tests of challenge 6b (read uncommitted) and challenge 6c (read committed). Also checks a
+/// stronger consistency model, `monotonic-atomic-view`.
 #[test]
 fn partition_affects_neither_availability_nor_atomicity() {
     for model in [
@@ -66,7 +66,7 @@ fn partition_affects_neither_availability_nor_atomicity() {
             let (transactions, state) = assert_read_atomic(&run);
             assert!(run.net().dropped > 0, "the partition dropped no messages");
             assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
-            // Each client always uses the same node in this test, so the session guarantees hold as well.
+            // In this test, each client stays with one node, so session guarantees such as read-your-writes also hold.
             assert_checker_accepts(&run, "strong-session-read-committed");
             assert_eq!(
                 find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),

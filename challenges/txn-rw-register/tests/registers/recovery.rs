@@ -10,7 +10,9 @@ use crate::outages::{Bounds, assert_recovers};
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
     let bounds = Bounds {
+        // After an outage ends, every node must serve requests and have every value within this time.
         recovery: secs(4),
+        // While a minority is unreachable, the majority must serve requests within this time.
         failover: ms(100),
     };
     let make_cluster =

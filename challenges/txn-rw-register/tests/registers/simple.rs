@@ -45,7 +45,7 @@ fn replicas_converge_on_the_last_write_after_a_partition() {
             find_lost_writes(&transactions, &final_state, CLOCK_TOLERANCE),
             [""; 0]
         );
-        assert!(run.net().dropped > 0, "the partition never cut anything");
+        assert!(run.net().dropped > 0, "the partition dropped no messages");
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
     });
@@ -58,7 +58,7 @@ fn reads_are_atomic_under_random_non_crash_faults() {
         .latency_up_to(ms(200))
         .without(&[FaultKind::Kill]);
     swarm.for_each(3, |config| {
-        // Use the concurrency, rate and duration of this random configuration.
+        // `load_like` copies the random configuration's concurrency, rate and duration into the load.
         let load = config.load_like(txn_load("monotonic-atomic-view"));
         let simulation = config.simulation().nodes(config.nodes, node);
         assert_no_partial_transactions(&simulation.run(load));

@@ -64,7 +64,7 @@ fn later_write_wins_with_hybrid_clocks_but_not_with_counters() {
     for_seeds(1, |seed| {
         for (step, later_write_wins) in [(Variant::Counters, false), (Variant::Clocks, true)] {
             let (transactions, state) = assert_read_atomic(&run(seed, 3, step));
-            // A write counts as lost if an earlier write to the same key wins, and becomes the final value.
+            // A write counts as lost if its key ends up with the value of an earlier write.
             let lost_writes = find_lost_writes(&transactions, &state, CLOCK_TOLERANCE);
             assert_eq!(
                 lost_writes.is_empty(),
@@ -75,6 +75,7 @@ fn later_write_wins_with_hybrid_clocks_but_not_with_counters() {
     });
 }
 
+/// `Clocks` replicates each transaction separately, whereas `Rounds` replicates transactions in periodic batches.
 #[test]
 fn batching_cuts_message_count_by_two_thirds() {
     let [unbatched_msgs_per_op, batched_msgs_per_op] =

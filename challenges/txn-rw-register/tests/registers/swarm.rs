@@ -22,7 +22,7 @@ pub fn run(config: &Configuration) -> Run {
             Registers::new(cx, round_interval)
         })
         .note(format_args!("rounds of {round_interval:?}"))
-        // Use the given workload, with the generated client count, rate and time limit.
+        // `load_like` copies the generated client count, rate and time limit into the transaction workload.
         .run(config.load_like(txn_load("monotonic-atomic-view")))
 }
 

@@ -1,18 +1,22 @@
-//! Step 5 of the lesson, and the final solution. A node picks a random *incarnation* number every time it starts, so it
-//! does not need to remember which IDs it issued before a restart.
+//! The final solution to the unique-ids challenge (step 5 of its lesson). Every time a node starts, it begins a new
+//! *incarnation* and picks a random incarnation number. The node therefore does not need to remember which IDs it
+//! issued before a restart.
 //!
-//! An ID consists of a timestamp and an *issuer*, which combines the node's index with its incarnation number. Issuers
-//! are distinct, apart from the negligible chance that a node picks the same number twice. No issuer uses a timestamp
-//! twice, so IDs are unique without any coordination. `DESIGN.md` explains how many bits each part needs.
+//! An ID consists of a timestamp and an *issuer*, which combines the node's index with its incarnation number. Each
+//! incarnation has its own issuer, because the chance that a node picks the same number twice is negligible. An
+//! incarnation never reuses a timestamp. IDs are therefore unique without any coordination. `DESIGN.md` explains how
+//! many bits each part needs.
 
 use glomers::prelude::*;
 
 use crate::steps::node::{Reply, Request};
 
-/// The bit widths of the per-millisecond counter, the node index and the incarnation number. The remaining 48 bits of a
-/// 128-bit ID hold the time in milliseconds, which is enough until the year 10889.
+/// The number of bits in the counter that distinguishes IDs within one millisecond. The other 48 bits of a timestamp
+/// hold the Unix time in milliseconds, and will not overflow until the year 10889.
 const COUNT_BITS: u32 = 16;
+/// The number of bits in the node index.
 const NODE_BITS: u32 = 16;
+/// The number of bits in the incarnation number.
 const INCARNATION_BITS: u32 = 48;
 
 /// A node that issues IDs.
@@ -37,8 +41,8 @@ impl UniqueIds {
             .ok_or_else(|| {
                 Error::abort(format!("{} is not among the first 65,536 nodes", cx.id()))
             })?;
-        // The incarnation number must be random. A restarted node cannot use a counter, because it has lost its memory.
-        // It cannot use the time either, because its clock may have jumped backward.
+        // The incarnation number must be random. A node cannot count its restarts, because each restart wipes its
+        // memory. It cannot use the time either, because its clock may have jumped backward.
         let incarnation = cx.rng().random_range(0..1_u64 << INCARNATION_BITS);
         let issuer = (node_index as u64) << INCARNATION_BITS | incarnation;
         Ok(Self {
@@ -69,6 +73,7 @@ impl Node for UniqueIds {
 
     async fn handle(&self, Request::Generate: Request, cx: &Context) -> Result<Reply> {
         let id = self.generate(cx.wall_clock());
+        // Report this node's state to the test harness, for display.
         cx.show(|| json!({ "last": id, "incarnation": self.incarnation_hex() }));
         Ok(Reply::GenerateOk { id })
     }

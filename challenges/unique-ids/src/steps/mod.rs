@@ -1,5 +1,5 @@
-//! The crate's README is a lesson, and this module contains its early steps. Each step is a way to generate IDs, and
-//! [`StepNode`](node::StepNode) turns a step into a node.
+//! The crate's README is a lesson, and this module contains the lesson's early steps. Each step is a way to generate
+//! IDs, and [`StepNode`](node::StepNode) turns a step into a node.
 
 pub mod clock;
 pub mod count;

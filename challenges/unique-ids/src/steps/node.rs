@@ -1,5 +1,5 @@
-//! Defines the client protocol and `StepNode`, a node that the lesson's early steps share. (The lesson is the crate's
-//! README.)
+//! Defines the client protocol and `StepNode`. The crate's README is a lesson that develops a solution in steps, and
+//! `StepNode` turns each of the early steps into a node.
 
 use glomers::prelude::*;
 

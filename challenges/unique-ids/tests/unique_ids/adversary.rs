@@ -1,5 +1,5 @@
-//! Tests the ID strategies against the *adversary*, a nemesis that watches the traffic to choose its faults. A
-//! *strategy* is one of the ways to generate IDs that the lesson presents.
+//! Tests the lesson's strategies for generating IDs against the *adversary*. The adversary is a nemesis that watches
+//! the traffic to decide which faults to inject.
 
 use eddy_bench::simulation::{FaultKind, secs};
 use glomers::Context;
@@ -7,8 +7,8 @@ use unique_ids::Strategy;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// Runs `strategy` against the adversary, and asserts that all generated IDs are unique. The test configurations come
-/// from a *swarm*, which generates them at random. Each run lasts 6 s, and the last second is free of faults.
+/// Runs `strategy` against the adversary, and asserts that all generated IDs are unique. A *swarm* generates the random
+/// test configurations. Each run lasts 6 s, and the last second is free of faults.
 fn assert_unique_ids(strategy: Strategy, excluded_faults: &[FaultKind]) {
     let swarm = crate::swarm()
         .rate(50.0..=100.0)

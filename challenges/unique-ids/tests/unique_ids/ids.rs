@@ -1,4 +1,4 @@
-//! Tests that IDs are unique and sort by time, regardless of clock jumps and restarts.
+//! Tests that IDs are unique and ordered by time. The tests include clock jumps and restarts.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -126,11 +126,12 @@ fn counter_overflow_carries_into_the_next_millisecond() {
             assert!(previous_id < id);
             previous_id = id;
         }
+        // The overflow advanced the ID's timestamp from 7 ms to 8 ms.
         assert_eq!(previous_id[..12], *"000000000008");
         let id = node.generate(8).await;
         assert!(
             previous_id < id,
-            "the clock catches up without repeating an id"
+            "ids keep increasing after the clock reaches 8 ms"
         );
     });
 }
@@ -161,14 +162,14 @@ fn ids_differ_across_restarts_with_a_frozen_clock() {
     });
 }
 
-/// An action in a randomly generated schedule.
+/// An action that the randomized test performs on a node.
 #[derive(Clone, Debug)]
 enum Action {
     Generate { clock_ms: u64 },
     Restart,
 }
 
-/// Generates schedules. Each element of a schedule is the index of a node and an action for that node.
+/// Generates random schedules. A schedule is a list of `(node index, action)` pairs.
 fn schedules() -> impl Strategy<Value = Vec<(usize, Action)>> {
     let generate = (0..50_u64).prop_map(|clock_ms| Action::Generate { clock_ms });
     let action = prop_oneof![4 => generate, 1 => Just(Action::Restart)];

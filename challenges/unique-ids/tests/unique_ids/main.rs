@@ -157,8 +157,8 @@ fn ids_sort_by_time_across_restarts() {
     });
 }
 
-/// Some requests arrive while a node is paused. When the node resumes, it generates their IDs from the current time, so
-/// the IDs still sort by real time.
+/// Some requests arrive while a node is paused. After the node resumes, it uses the current time for the IDs in its
+/// replies, so the IDs still sort by real time.
 #[test]
 fn ids_sort_by_time_across_pauses() {
     for_each_seed(|seed| {
@@ -176,7 +176,7 @@ fn ids_sort_by_time_across_pauses() {
 #[test]
 fn ids_are_unique_under_every_schedule() {
     let scope = Scope::new().crashes(1);
-    // Long test runs, such as `make sim`, allow two crashes.
+    // Allow two crashes when the tests run in their longer mode, as they do under `make sim`.
     let scope = scope.in_long_runs(|scope| scope.crashes(2));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::UniqueIds)
@@ -189,7 +189,7 @@ fn ids_are_unique_under_every_schedule() {
     exploration.assert_exhausted();
 }
 
-/// Returns a swarm, which generates random test configurations. Faults on the links between nodes are left out, because
+/// Returns a *swarm*, a generator of random test configurations. It omits faults on the links between nodes, because
 /// the nodes do not communicate with each other.
 fn swarm() -> Swarm {
     Swarm::of(workload::UniqueIds)

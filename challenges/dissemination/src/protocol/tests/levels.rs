@@ -1,6 +1,6 @@
 //! Tests of the two-level topology. The cluster has 100 nodes in ten groups of ten. The first node of each group is the
-//! group's *hub*. A hub forwards items in periodic batches called *rounds*. The hubs have a hub of their own, called
-//! the *root*, which is initially node 0.
+//! group's *hub*. Nodes publish *items*, which must reach all other nodes. A hub forwards items in periodic batches
+//! called *rounds*. The hubs have a hub of their own, called the *root*, which is initially node 0.
 
 use super::*;
 
@@ -9,13 +9,14 @@ const NODE_COUNT: usize = 100;
 /// Nodes add safety margins to their timing. The tests allow this much extra latency for those margins.
 const TIMING_MARGIN: Duration = Duration::from_millis(20);
 
+/// Creates a cluster. `HOP` is its one-way network latency, and `WINDOWS.round` is the interval between rounds.
 fn cluster(seed: u64) -> Cluster<i64> {
     Cluster::new(NODE_COUNT, WINDOWS, seed)
 }
 
 impl Cluster<i64> {
-    /// Publishes an item on a random node every 20 ms, until the cluster has run for a total of `end`. Nodes for which
-    /// `is_down` returns true publish nothing.
+    /// Publishes an item on a random node every 20 ms, until time `end` (measured from the cluster's start). A node
+    /// publishes nothing if `is_down` returns true for it.
     fn publish_until(&mut self, end: Duration, is_down: impl Fn(usize) -> bool) {
         while self.now - self.start < end {
             let node = self.rng.random_range(0..NODE_COUNT);
@@ -173,7 +174,8 @@ fn restarted_hub_receives_the_full_state() {
     }
 }
 
-/// The first partition splits every group, the second splits one group, and the third splits seven.
+/// Tries three different partitions. The first divides every group, the second divides one group, and the third divides
+/// seven groups.
 #[test]
 fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
     let partitions: [fn(usize) -> bool; 3] = [
@@ -204,8 +206,8 @@ fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
             cluster.has_converged(),
             "two seconds after the partition heals"
         );
-        // The cluster has had no new items for two seconds. The hubs need a few rounds to synchronize their schedules
-        // again, so wait before measuring the latency.
+        // The cluster has been idle for two seconds, and the hubs need a few rounds to get back in sync. Publish items
+        // for a while before measuring the latency.
         cluster.publish_until(heal_at + secs(4), |_| false);
         let measured_from = cluster.now;
         cluster.publish_until(heal_at + secs(7), |_| false);

@@ -3,6 +3,8 @@
 //!
 //! Nodes publish *items*, and a node loses all of its items when it restarts. Nodes exchange items through a *hub*,
 //! which is initially node 0. If the hub is down, the next node takes over.
+//!
+//! A `Windows` value specifies how long nodes may delay items in order to batch them.
 
 use super::*;
 
@@ -24,6 +26,7 @@ impl Cluster<i64> {
     fn restart_and_disconnect(&mut self, restarted_nodes: &[usize], down_nodes: &[usize]) {
         for &node in restarted_nodes {
             let (node_count, windows) = (self.nodes.len(), self.nodes[node].windows);
+            // An incarnation number identifies one lifetime of a node. `Cluster::new` gives every node incarnation 7.
             let new_incarnation = 8;
             self.nodes[node] = StarNode::new(node, node_count, new_incarnation, windows, self.now);
         }
@@ -40,8 +43,8 @@ impl Cluster<i64> {
     }
 }
 
-/// Each of five nodes either survives, restarts or stays down. The test covers every combination with at least one
-/// survivor.
+/// Each of the five nodes keeps running (a *survivor*), restarts, or goes down permanently. The test covers every
+/// combination that has at least one survivor.
 #[test]
 fn any_survivor_restores_all_restarted_nodes() {
     for windows in [WINDOWS, Windows::frugal(), Windows::swift()] {
@@ -58,8 +61,8 @@ fn any_survivor_restores_all_restarted_nodes() {
             }
             let mut cluster = idle_cluster(5, windows);
             cluster.restart_and_disconnect(&restarted_nodes, &down_nodes);
-            // Allow extra time for each node that is down. A live node may choose such a node as its hub, and does not
-            // move on until two requests have gone unanswered.
+            // Allow extra time for each node that is down. A live node may choose such a node as its hub. The live node
+            // then tries the next hub only after two requests have gone unanswered.
             let recovery_time_limit = secs(4) + secs(4) * down_nodes.len() as u32;
             cluster.run_until(IDLE_AT + recovery_time_limit);
             let case = format!("{windows:?}: {restarted_nodes:?} restart, {down_nodes:?} are down");
@@ -90,8 +93,8 @@ fn restarted_hubs_and_successors_recover_in_a_two_level_cluster() {
     }
 }
 
-/// Node 3 publishes an item that reaches only the hub. The hub acknowledges the item and then restarts, so node 3 must
-/// resend an item that it considered delivered.
+/// Node 3 publishes an item that reaches only the hub. The hub acknowledges the item, and then loses it in a restart.
+/// Node 3 must therefore send the item again, despite the acknowledgment.
 #[test]
 fn acknowledged_item_is_resent_after_hub_restart() {
     let mut cluster = Cluster::<i64>::new(4, WINDOWS, 0);

@@ -1,7 +1,7 @@
-//! Handles the client requests that send messages, poll for messages, and commit or list offsets.
+//! Handles the client requests `send`, `poll`, `commit_offsets` and `list_committed_offsets`.
 //!
-//! A *committed message* is one that has been replicated and has its final offset. A *committed offset* is a different
-//! concept: it is the position in a log up to which consumers have processed the messages.
+//! A *committed message* has been replicated and has its final offset. A *committed offset* is a different concept: it
+//! records how far consumers have processed a log.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -33,8 +33,8 @@ impl Broker {
         now: Instant,
     ) -> (Ticket, oneshot::Receiver<u64>) {
         let shard_index = self.shard_of(&key);
-        // Every request is first held in a queue. The held requests are released to the leader only if they can be
-        // committed soon.
+        // Keys are grouped into shards, and each shard has a leader. The request first waits in its shard's queue. The
+        // broker passes the queued requests to the leader only if a quick commit is likely.
         let (ticket_id, offset_receiver) = self.shards[shard_index].requests.hold(key, msg);
         self.release_held_requests(shard_index, now);
         (
@@ -74,7 +74,7 @@ impl Broker {
                 continue;
             }
             for link in self.other_links() {
-                // `None` means that the offset has not been sent yet.
+                // `None` records that no message to this peer has carried the offset yet.
                 link.unacked_offsets.insert(key.clone(), None);
                 link.schedule_send_by(now + BACKGROUND_SEND_DELAY);
             }

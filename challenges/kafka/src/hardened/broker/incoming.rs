@@ -1,8 +1,9 @@
 //! Handles messages from other brokers.
 //!
-//! Keys are grouped into *shards*. A shard's *leadership record* names its leader and in-sync replicas, and each change
-//! of leader starts a new *epoch*. An *incarnation* is one lifetime of a node's process, from its start until it
-//! crashes. Incarnations are numbered from 1, and 0 means that the number is not known yet.
+//! Keys are grouped into *shards*, and each shard has a replicated log called its *journal*. A shard's *leadership
+//! record* names its leader and in-sync replicas, and each change of leader starts a new *epoch*. An *incarnation* is
+//! one lifetime of a node's process, from its start until it crashes. Incarnations are numbered from 1, and 0 means
+//! that the number is not known yet.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -18,7 +19,8 @@ use crate::hardened::wire::{Ack, AppendEntries, Batch, ForwardedRequests};
 
 impl Broker {
     /// Handles a message from another node. Ignores the message if this broker does not know its own incarnation yet.
-    /// Also ignores a message whose sender or addressee is an outdated incarnation.
+    /// Also ignores a message that comes from an outdated incarnation of the sender, or that is addressed to an
+    /// outdated incarnation of this node.
     pub fn receive(&mut self, node: usize, batch: Batch, now: Instant) {
         if self.me.incarnation == 0 || batch.incarnation < self.links[node].incarnation {
             return;
@@ -60,8 +62,8 @@ impl Broker {
     /// Handles the first message from an incarnation of another node. If the incarnation number is above 1, that node
     /// has restarted and lost its data, so this node must resend all offsets and entries.
     fn on_new_incarnation(&mut self, node: usize, incarnation: u64, now: Instant) {
-        // Run the next membership check immediately, because leadership records may still list the previous incarnation
-        // as a replica.
+        // Leadership records may still list the node's previous incarnation as an in-sync replica, so check the
+        // membership of all shards immediately.
         self.membership_check_at = now;
         if incarnation == 1 {
             self.links[node].incarnation = incarnation;
@@ -77,8 +79,8 @@ impl Broker {
         }
     }
 
-    /// Handles a consumer's committed offset that arrived from `node`. If the offset is higher than the stored offset,
-    /// stores it and queues it for relaying to the other nodes.
+    /// Handles a report from `node` that a consumer has committed `offset` for `key`. If `offset` is higher than the
+    /// stored offset, this node stores it and will relay it to the other nodes.
     fn on_committed_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
         if self.raise_offset(key, offset) {
             for link in self.other_links() {
@@ -151,8 +153,8 @@ impl Broker {
         }
     }
 
-    /// On the leader, handles requests that `node` has forwarded, by appending them to the journal. Schedules the
-    /// replication of the new entries early enough that `node` gets its reply within `reply_budget`.
+    /// On the leader, handles client requests that `node` has forwarded. Appends them to the journal, and schedules
+    /// their replication early enough for `node` to get its reply within `reply_budget`.
     fn on_forwarded_requests(
         &mut self,
         node: usize,
@@ -180,12 +182,12 @@ impl Broker {
         if !has_new_entries {
             return;
         }
-        // If `origin` is the only follower that must have the entries, it can commit them on receipt. Otherwise this
-        // leader needs acknowledgements from the followers before it can commit.
+        // Normally, this leader needs acknowledgements from its followers before it can commit. But if `origin` is the
+        // only follower that must store the entries, `origin` can commit them as soon as it receives them.
         if !shard.commits_on_receipt(self.me, origin) {
             for member in self.other_required_members(shard_index) {
-                // Wait for up to half of `reply_budget`, so that more entries can join the batch. The reply deadline
-                // (the second argument) equals the send time, so the followers reply without delay.
+                // Wait for up to half of `reply_budget`, so that more entries can join the batch. Use `send_at` as the
+                // reply deadline too, so that the followers reply without delay.
                 let send_at = now + reply_budget / 2;
                 self.links[member.node].schedule_request_by(send_at, send_at);
             }

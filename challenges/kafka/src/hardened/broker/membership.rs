@@ -5,6 +5,8 @@
 //! A *member* is one incarnation of a node, so a node that restarts becomes a different member. A member is *silent* if
 //! it has stopped replying but is not known to have restarted. A silent member may be dead, or just cut off by a
 //! partition.
+//!
+//! Here, a *quorum* is not a majority. It is the minimum number of in-sync replicas that a commit needs, normally two.
 
 use std::time::Duration;
 
@@ -16,12 +18,12 @@ use crate::hardened::link::DEAD_AFTER;
 use crate::hardened::placement;
 use crate::hardened::shard::{PendingProposal, Role};
 
-/// In-sync followers try to replace a dead leader one after another. This is the delay between their attempts.
+/// When a leader dies, its in-sync followers take turns trying to replace it. This is the delay between turns.
 const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
 
 /// If a node can reach only a minority of the cluster, it waits this long before it replaces silent members. In a
-/// partition, the majority side therefore takes over first, and the clients on that side can reach the leaders. A
-/// longer delay would prolong the outage if most nodes really are dead.
+/// partition, the majority side therefore takes over the shards first, and can keep serving its clients. A longer delay
+/// would prolong the outage if most nodes really are dead.
 const MINORITY_DELAY: Duration = Duration::from_secs(4);
 
 /// The interval at which a node fetches the current record from lin-kv while the leader appears to be dead.
@@ -61,8 +63,7 @@ impl Broker {
         }
         let is_new_epoch = shard.apply_leadership(new_record, self.me, node_count);
         if !shard.is_leader() {
-            // Schedule an immediate message to the new leader, to resend the requests that the previous leader left
-            // unanswered.
+            // If the previous leader left requests unanswered, resend them to the new leader immediately.
             let has_pending_requests = !shard.requests.is_empty();
             if is_new_epoch && has_pending_requests && leader.node != self.me.node {
                 self.links[leader.node].schedule_request_by(now, now);
@@ -106,8 +107,8 @@ impl Broker {
 
 /// These methods decide when to propose a new leadership record.
 impl Broker {
-    /// Proposes a new record if the shard has lost its leader, or if the leader can remove dead
-    /// members or add members that have caught up.
+    /// Proposes a new record if the shard needs one. A follower proposes to replace a failed leader. A leader proposes
+    /// to remove dead members, or to add members that have caught up.
     pub(super) fn check_membership(&mut self, shard_index: usize, now: Instant) {
         let shard = &mut self.shards[shard_index];
         let Some(current_record) = shard.leadership.clone() else {
@@ -142,8 +143,8 @@ impl Broker {
     /// `None` if there is nothing to propose.
     ///
     /// A node joins the in-sync replicas in two steps. First, the leader starts to require the node's acknowledgement
-    /// for every commit. Second, the leader waits until the node has every entry that may have been committed before
-    /// the first step, and then adds the node to the record.
+    /// for every commit. Second, the leader waits until the node has all entries that existed before the first step,
+    /// because those entries may have been committed without the node. The leader then adds the node to the record.
     fn next_in_sync_record(
         &mut self,
         shard_index: usize,
@@ -233,8 +234,8 @@ impl Broker {
         let mut in_sync: Vec<_> = live_successors.collect();
         if in_sync.len() < self.settings.quorum() {
             // Too few members are alive to form a quorum. Keep the silent members in the in-sync set, because they hold
-            // the only other replicas of the data. They cannot fall behind for now, because nothing can commit until
-            // more nodes join.
+            // the only other replicas of the data. The silent members miss no commits for now, because nothing can
+            // commit until more nodes join.
             let silent_members = current_record
                 .in_sync
                 .iter()
@@ -256,14 +257,14 @@ impl Broker {
             .then(|| current_record.with_new_leader(self.me, in_sync))
     }
 
-    /// Runs on a follower that is not in sync according to its own record. That record may be outdated, because the
-    /// leader may have added this node to the in-sync replicas and died before announcing the change.
+    /// Runs on a follower whose record does not list it as an in-sync replica. The record may be outdated, because the
+    /// leader may have added this node and then died before announcing the change.
     ///
     /// Returns the unchanged record once per `RECORD_PROBE_INTERVAL`, and otherwise `None`. Proposing the unchanged
     /// record is a no-op that fetches the latest record from lin-kv.
     ///
     /// Also sends the record to the in-sync replicas, which are the only nodes that can replace the dead leader. If
-    /// that leader died right after taking over, the replicas may still be following its predecessor.
+    /// that leader died right after taking over, they might not have received the record yet.
     fn probe_current_record(
         &mut self,
         shard_index: usize,
@@ -280,6 +281,7 @@ impl Broker {
             .in_sync
             .iter()
             .filter(|member| **member != current_record.leader);
+        // Mark each peer's record as stale, so that the next message to that peer includes this node's record.
         for member in successors.filter(|member| member.node != self.me.node) {
             self.links[member.node]
                 .stale_leaderships
@@ -295,10 +297,10 @@ impl Broker {
     /// Returns whether this node can be confident that it is not isolated, and may therefore treat the silent members
     /// as dead.
     ///
-    /// When a node is isolated, all of its peers go silent at about the same time. To rule out isolation, each member
-    /// that still counts as alive must have replied well after the silent members stopped replying. If only a minority
-    /// of the cluster has replied that recently, this node also waits for `MINORITY_DELAY`, so that the other side of a
-    /// partition can act first.
+    /// When a node is isolated, all of its peers go silent at about the same time. To rule out isolation, this node
+    /// requires a recent reply from each member that still counts as alive. A reply is recent if it arrived well after
+    /// the silent members stopped replying. If only a minority of the cluster has replied recently, this node also
+    /// waits for `MINORITY_DELAY`, so that the other side of a partition can act first.
     fn has_ruled_out_isolation(&self, current_record: &Leadership, now: Instant) -> bool {
         let other_members = current_record
             .in_sync

@@ -1,13 +1,13 @@
-//! A broker: the state of one node, and how events change it.
+//! The *broker*, which is the state machine of one node.
 //!
 //! Keys are grouped into *shards*. Each shard has a *journal*, which is the replicated log of the shard's messages.
-//! Each shard also has a *leadership record* in lin-kv. That record names the shard's leader and its in-sync replicas.
-//! A *proposal* is a request to change the record.
+//! Each shard also has a *leadership record* in lin-kv, Maelstrom's linearizable key-value store. That record names the
+//! shard's leader and its in-sync replicas. A *proposal* is a request to change the record.
 //!
 //! A broker does no I/O and never waits. Its caller, [`Kafka`](crate::Kafka), passes in each event and the current
 //! time, and then collects the resulting messages and proposals. The code is divided as follows:
 //!
-//! - this file: startup, timers, and the path of a `send` request up to its commit;
+//! - this file: startup, timers, and the code that appends and commits journal entries;
 //! - [`clients`]: client requests;
 //! - [`incoming`] and [`outgoing`]: messages from and to other brokers;
 //! - [`membership`]: changes to each shard's leader and in-sync replicas;
@@ -40,7 +40,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub struct Broker {
     /// This node's index and incarnation number. The incarnation number increases on every restart. It is 0 until the
-    /// node has registered in lin-kv.
+    /// node has obtained its number from lin-kv.
     me: Member,
     settings: Settings,
     shards: Vec<Shard>,
@@ -50,6 +50,7 @@ pub struct Broker {
     offsets: BTreeMap<Rc<str>, u64>,
     proposals: VecDeque<Proposal>,
     membership_check_at: Instant,
+    /// Diagnostic messages that the caller has not collected yet.
     log_lines: Vec<String>,
 }
 
@@ -73,12 +74,13 @@ impl Broker {
         }
     }
 
-    /// Starts the broker. On its first start, the broker uses the initial leadership records until it receives newer
-    /// records. After a restart, the broker has to learn all records from its peers.
+    /// Starts the broker. In its first incarnation, the broker begins with a fixed initial leadership record for each
+    /// shard. After a restart, the broker has to learn all records from its peers.
     pub fn start(&mut self, incarnation: u64, now: Instant) {
         self.me.incarnation = incarnation;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();
-        // Clients may have committed offsets before the broker started. Queue those offsets for every peer.
+        // Clients may have committed offsets before the broker started. Queue those offsets for every peer. `None`
+        // marks an offset as not sent yet.
         for link in &mut self.links {
             link.unacked_offsets = self.offsets.keys().map(|key| (key.clone(), None)).collect();
         }
@@ -134,13 +136,13 @@ impl Broker {
         !self.proposals.is_empty()
     }
 
-    /// Returns the log lines produced since the last call.
+    /// Returns the diagnostic messages produced since the last call.
     pub fn take_log_lines(&mut self) -> Vec<String> {
         std::mem::take(&mut self.log_lines)
     }
 
-    /// Passes this node's held-back client requests to the shard's leader, which may be this node. Does nothing if the
-    /// requests are unlikely to be committed soon.
+    /// A node holds back its clients' requests while they are unlikely to be committed soon. Once a commit is likely,
+    /// this method passes the requests to the shard's leader, which may be this node.
     fn release_held_requests(&mut self, shard_index: usize, now: Instant) {
         if !self.shards[shard_index].requests.has_held_requests()
             || !self.can_commit_soon(shard_index, now)
@@ -163,8 +165,8 @@ impl Broker {
     }
 
     /// Returns whether this node's requests are likely to be committed soon. If this node is a follower, that requires
-    /// a responsive leader. If this node is the leader, a quorum must be in sync, and all replicas that have to store
-    /// the requests must be responsive.
+    /// a responsive leader. If this node is the leader, a quorum must be in sync. In addition, every replica that has
+    /// to store the requests must be responsive.
     fn can_commit_soon(&self, shard_index: usize, now: Instant) -> bool {
         let shard = &self.shards[shard_index];
         let is_responsive = |member: Member| {
@@ -223,8 +225,8 @@ impl Broker {
         }
         let is_only_replica = self.other_required_members(shard_index).is_empty();
         for CommittedEntry { origin, .. } in &committed_entries {
-            // `origin` is the node that received the client's request. If `origin` needs the leader to announce the
-            // commit, notify it immediately, because its client is waiting.
+            // `origin` is the node that received the client's request. The client is waiting, so notify `origin` of the
+            // commit immediately. Skip the notification if `origin` commits entries on receipt anyway.
             let shard = &self.shards[shard_index];
             if *origin != self.me && !is_only_replica && !shard.commits_on_receipt(self.me, *origin)
             {

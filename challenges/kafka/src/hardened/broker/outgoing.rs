@@ -1,5 +1,5 @@
-//! Builds and schedules messages to other brokers. Each message is a *batch*: it combines the pending data of all
-//! shards (groups of keys) for one receiver.
+//! Builds and schedules messages to other brokers. Each message is a *batch* of all the pending data for one broker. A
+//! batch can include data from several shards (groups of keys).
 
 use std::time::Duration;
 
@@ -32,8 +32,7 @@ impl Broker {
             received: link.highest_received,
             ..Batch::default()
         };
-        // A shard's leadership record names its leader and its replicas. Send the records that may be out of date on
-        // `node`.
+        // A leadership record lists a shard's leader and replicas. Send the records that may be out of date on `node`.
         for shard_index in std::mem::take(&mut link.stale_leaderships) {
             let record = self.shards[shard_index].leadership.clone();
             batch
@@ -50,10 +49,10 @@ impl Broker {
             || !batch.leaderships.is_empty()
             || !link.unacked_offsets.is_empty();
         if wants_ack || link.heartbeat_is_due(now) {
-            // A batch that has a number requests an acknowledgement.
+            // Number the batch, which tells the receiver to acknowledge it.
             batch.number = Some(link.next_number(now));
-            // Relay the consumer offsets that this broker has learned from other brokers. `None` marks an offset as not
-            // sent yet.
+            // Relay the consumer offsets that this broker has learned from other brokers. `None` means that no batch
+            // has carried the offset yet.
             let relayed_keys = std::mem::take(&mut link.offset_keys_to_relay);
             link.unacked_offsets
                 .extend(relayed_keys.into_iter().map(|key| (key, None)));
@@ -61,7 +60,8 @@ impl Broker {
             link.cancel_send();
             return None;
         }
-        // Every batch repeats the unacknowledged offsets. For each offset, remember the first batch that carried it.
+        // Include all unacknowledged offsets in every batch. For each offset, remember the number of the first batch
+        // that carried it.
         for (key, first_batch_number) in &mut link.unacked_offsets {
             *first_batch_number = first_batch_number.or(batch.number);
             batch.offsets.insert(key.clone(), self.offsets[key]);
@@ -88,7 +88,7 @@ impl Broker {
             };
         }
         if is_overdue {
-            // Send at once, and ask for an immediate reply.
+            // Send a batch now, and ask the peer to reply immediately.
             link.schedule_request_by(now, now);
         }
     }
@@ -96,7 +96,7 @@ impl Broker {
 
 impl Shard {
     /// Extends `batch` with this shard's pending data for `node`. A leader sends journal entries to its followers. A
-    /// follower sends its leader an acknowledgement, and forwards client requests.
+    /// follower acknowledges those entries, and forwards client requests to its leader.
     fn add_pending_data(
         &mut self,
         me: Member,

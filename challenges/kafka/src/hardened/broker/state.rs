@@ -27,8 +27,8 @@ struct DisplayLog {
     leader: Option<NodeId>,
     /// The in-sync replicas, which are the only nodes that may take over as leader.
     in_sync: Vec<NodeId>,
-    /// The version number of the leadership record (the record that names the leader and the in-sync replicas). If
-    /// nodes show different versions, the highest version is the most recent.
+    /// The version number of the leadership record (the record that names the leader and the in-sync replicas). A
+    /// higher version is more recent.
     version: u64,
     /// The number of committed messages.
     committed: usize,
@@ -85,8 +85,8 @@ impl Broker {
         let Some(leadership) = leadership else {
             return DisplayLog::default();
         };
-        // A member is one incarnation of a node. If this node has restarted, the record may still list an earlier
-        // incarnation. Omit that member, because its data was lost in the restart.
+        // A member is one incarnation of a node. If this node has restarted, `in_sync` may still list its earlier
+        // incarnation. Omit that incarnation, because its data was lost in the restart.
         let in_sync = leadership
             .in_sync
             .iter()

@@ -2,8 +2,8 @@
 //! keys. The shard's leader sends the journal to its followers in *batches* (`AppendEntries` messages), which the
 //! followers acknowledge.
 //!
-//! The leader waits for a subset of the replicas, called the *in-sync* replicas. An entry is committed once all of them
-//! have it, and only an in-sync replica may become the next leader. Each change of leader starts a new *epoch*.
+//! Some of the replicas are designated as *in sync*. An entry is committed once all in-sync replicas have it, and only
+//! an in-sync replica may become the next leader. Each change of leader starts a new *epoch*.
 
 use super::{Role, Shard, is_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};
@@ -52,8 +52,8 @@ impl Shard {
         follower.owes_ack = true;
         if !follower.is_prefix_of_leader {
             // We must discard our uncommitted entries, because the new leader may lack them. However, some of them may
-            // have been committed without our knowledge. An in-sync follower needs those entries to take over if the
-            // new leader crashes right away.
+            // have been committed without our knowledge. An in-sync follower must not lose committed entries, because
+            // it may have to take over if the new leader crashes right away.
             //
             // An in-sync follower therefore waits for a batch that can replace its uncommitted entries. The batch must
             // reach `append.base`, the length of the leader's journal at the start of the epoch. A follower that is not
@@ -79,9 +79,10 @@ impl Shard {
             && !append.joining
             && is_pair(leadership.in_sync.iter().copied(), leadership.leader, me);
         journal.commit(if is_only_required_follower {
-            // The leader needed only our acknowledgement, so the whole batch is committed now that we have it. A node
-            // that becomes in-sync later must replicate these entries first. Our journal may also hold entries beyond
-            // `end`, but this batch does not show that they are committed.
+            // The leader needed only our acknowledgement, so the whole batch is committed now that we have it. This
+            // stays true if another node joins the in-sync replicas later, because that node must first replicate these
+            // entries. Our journal may also hold entries beyond `end`, but this batch does not prove that they are
+            // committed.
             end.max(append.committed)
         } else {
             append.committed
@@ -147,9 +148,9 @@ mod tests {
         );
     }
 
-    /// While a third node is joining the in-sync replicas, every commit also needs that node's acknowledgement. Here, a
-    /// batch from before the join arrives a second time. The duplicate must not commit the entry that was sent during
-    /// the join.
+    /// While a third node is joining the in-sync replicas, every commit also needs that node's acknowledgement. In this
+    /// test, the leader sends one batch before the join and another during the join. Then the first batch arrives
+    /// again. The duplicate must not commit the entry that was sent during the join.
     #[test]
     fn duplicate_batch_from_before_a_join_does_not_commit_later_entries() {
         let mut shard = sole_in_sync_follower();
@@ -162,7 +163,8 @@ mod tests {
         assert_eq!((shard.journal.len(), shard.journal.committed_len()), (2, 1));
     }
 
-    /// A batch from before a third node began to join arrives after a longer batch that was sent during the join.
+    /// The leader sends one batch before a third node begins to join, and a longer batch during the join. The two
+    /// batches arrive in reverse order.
     #[test]
     fn late_batch_from_before_a_join_commits_only_its_own_entries() {
         let mut shard = sole_in_sync_follower();

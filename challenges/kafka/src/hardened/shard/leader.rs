@@ -2,8 +2,10 @@
 //!
 //! A *shard* is a group of keys, and its *journal* is its replicated log of entries. Each shard has a versioned
 //! *leadership record* in lin-kv, which names the leader and the *in-sync* replicas. An entry can be committed only
-//! when all in-sync replicas have it. Each change of leader starts a new *epoch*. A *member* is one incarnation of a
-//! node, so a node that restarts becomes a different member.
+//! when all in-sync replicas have it. Each change of leader starts a new *epoch*.
+//!
+//! A node's *incarnation* is a number that increases on every restart. A *member* is a node together with its
+//! incarnation, so a restarted node is a different member. A *batch* is a message from one node to another.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,9 +26,10 @@ const MAX_CATCH_UP_ENTRIES: usize = 10_000;
 pub struct Leader {
     /// Length of the journal at the beginning of the epoch.
     pub epoch_start_len: usize,
-    /// The replication progress of each node, by node index. The leader's own element is unused.
+    /// The replication progress of each node, by node index. The element at the leader's own index is unused.
     pub progress: Vec<Progress>,
-    /// The members that are joining the in-sync replicas, each with the journal length that it must reach.
+    /// The members that are joining the in-sync replicas. Each value is the journal length that the member must reach
+    /// before it can join.
     pub joining: BTreeMap<Member, usize>,
 }
 
@@ -37,8 +40,8 @@ pub struct Progress {
     pub acked: usize,
     /// Number of entries that were sent.
     pub sent: usize,
-    /// Number of entries that the leader assumes the follower already has. Retransmissions skip these entries. The
-    /// follower's first acknowledgement resets this field to 0.
+    /// Number of entries that the follower is assumed to have at the start of the epoch. Retransmissions skip these
+    /// entries. The follower's first acknowledgement replaces this assumption, and resets the field to 0.
     pub assumed_len: usize,
     /// The highest commit count (number of committed entries) that the follower has acknowledged.
     pub committed_acked: usize,
@@ -55,8 +58,8 @@ impl Leader {
     /// Creates the leader state for a new epoch.
     pub fn new(journal: &Journal, node_count: usize) -> Self {
         let committed = journal.committed_len();
-        // Start sending after the committed entries. The in-sync replicas already have these entries. Any other node
-        // that lacks them will request a resend.
+        // Do not send the committed entries, because the in-sync replicas already have them. Any other node that lacks
+        // them will request a resend.
         let progress = Progress {
             sent: committed,
             assumed_len: committed,
@@ -146,8 +149,8 @@ impl Leader {
 
 impl Shard {
     /// Returns the members that must have an entry before it is committed. These are the in-sync replicas and the
-    /// joining members. A joining member counts because lin-kv may already list it as in sync before this node learns
-    /// that the join succeeded.
+    /// joining members. A joining member is required because its join may already have succeeded in lin-kv without this
+    /// node's knowledge.
     pub fn required_members(&self) -> impl Iterator<Item = Member> {
         let in_sync = self
             .leadership
@@ -161,7 +164,7 @@ impl Shard {
     }
 
     /// Returns whether `follower` can commit entries as soon as it receives them, without waiting for the leader to
-    /// announce the commit. That is the case if the only required members are `follower` and the leader `me`.
+    /// announce the commit. That is the case if the only required members are `follower` and `me` (the leader).
     pub fn commits_on_receipt(&self, me: Member, follower: Member) -> bool {
         is_pair(self.required_members(), me, follower)
     }

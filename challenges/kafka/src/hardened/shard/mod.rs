@@ -1,12 +1,13 @@
 //! One node's state for one shard. A shard is a group of keys that share a leader. The state consists of the shard's
 //! journal (its log of entries), the unanswered client requests, and the node's role.
 //!
-//! The leader appends entries (module [`leader`]), and the other nodes replicate them (module [`follower`]). An entry
-//! is committed when every in-sync replica has it. Each in-sync replica therefore has all committed entries, and can
-//! become the leader without fetching any. Unlike in Raft, nodes neither vote nor compare their logs.
+//! The leader appends entries (module [`leader`]), and the other nodes replicate them (module [`follower`]). The leader
+//! waits for a subset of the replicas, called the *in-sync* replicas. An entry is committed once all of them have it.
+//! Each in-sync replica therefore has every committed entry, and can become the leader without catching up first.
+//! Unlike in Raft, nodes neither vote nor compare their logs.
 //!
-//! A shard's *leadership record* names its leader and in-sync replicas. The record is stored in lin-kv, and nodes
-//! change it with compare-and-set. Each change of leader starts a new *epoch*.
+//! A shard's *leadership record* names its leader and in-sync replicas. The record is stored in Maelstrom's lin-kv
+//! service, and nodes change it with compare-and-set. Each change of leader starts a new *epoch*.
 
 mod follower;
 mod leader;
@@ -23,7 +24,7 @@ use crate::hardened::requests::Requests;
 /// One node's state for a shard.
 #[derive(Debug)]
 pub struct Shard {
-    /// The latest leadership record that this node knows. It is `None` after a restart, until a peer sends a record.
+    /// The latest leadership record that this node has seen. After a restart, it is `None` until a peer sends a record.
     pub leadership: Option<Leadership>,
     /// A change to the leadership record that this node has proposed. The outcome is still unknown, so the change may
     /// already have taken effect.
@@ -39,7 +40,7 @@ pub struct Shard {
 #[derive(Debug)]
 pub struct PendingProposal {
     pub proposal: Proposal,
-    /// When to retry the proposal. It is `None` until lin-kv answers with an error.
+    /// When to retry the proposal, or `None` if lin-kv has not answered it with an error.
     pub retry_at: Option<Instant>,
 }
 
@@ -76,7 +77,7 @@ impl Shard {
             .map(|current_record| current_record.epoch);
         let is_new_epoch = epoch != Some(new_record.epoch);
         if is_new_epoch {
-            // Send all unanswered requests again, now to the new leader.
+            // Mark all unanswered requests as unsent, so that they are sent to the new leader.
             self.requests.rewind();
             self.role = if new_record.leader == me {
                 Role::Leader(Leader::new(&self.journal, node_count))
@@ -84,12 +85,13 @@ impl Shard {
                 Role::Follower(Follower::default())
             };
         } else if let Role::Leader(leader) = &mut self.role {
+            // `joining` holds the nodes that are about to become in-sync replicas. Remove those that now are in sync.
             leader
                 .joining
                 .retain(|joiner, _| !new_record.is_in_sync(*joiner));
         }
-        // `proposal.to` is the proposed record. Versions only increase, so once the actual record has reached the
-        // proposed version, the proposal has either succeeded or failed.
+        // `proposal.to` is the proposed record. Once the actual record has reached the proposed version, the proposal
+        // is no longer pending: either it succeeded, or another proposal took that version.
         self.pending
             .take_if(|pending| pending.proposal.to.version <= new_record.version);
         self.leadership = Some(new_record);
@@ -107,15 +109,16 @@ impl Shard {
         (!self.is_leader()).then_some(leader)
     }
 
-    /// Returns whether this follower has proposed itself as leader and is waiting for the outcome. If the proposal has
-    /// already succeeded, the follower's current journal is the starting point of the new epoch. The follower must
-    /// therefore not append or acknowledge any more entries from the old leader.
+    /// Returns whether this follower has proposed itself as leader and is waiting for the outcome.
+    ///
+    /// Such a follower must not append or acknowledge any more entries from the old leader. The proposal may already
+    /// have succeeded, in which case the new epoch starts from the follower's current journal.
     pub fn is_taking_over(&self, me: Member) -> bool {
         let pending = self.pending.as_ref();
         !self.is_leader() && pending.is_some_and(|pending| pending.proposal.to.leader == me)
     }
 
-    /// Returns the deadlines of all running retransmission timers.
+    /// Returns the deadlines of all active retransmission timers.
     pub fn retry_deadlines(&self) -> impl Iterator<Item = Instant> {
         let progress = match &self.role {
             Role::Leader(leader) => &leader.progress[..],
@@ -128,7 +131,7 @@ impl Shard {
     }
 }
 
-/// Returns whether an iterator yields exactly the two members `a` and `b`.
+/// Returns whether `members` consists of exactly `a` and `b`, in either order.
 fn is_pair(mut members: impl Iterator<Item = Member>, a: Member, b: Member) -> bool {
     let mut count = 0;
     members.all(|member| {

@@ -1,8 +1,8 @@
 //! The candidate role. An election has two stages: a pre-vote, and then the real vote.
 //!
-//! In the *pre-vote*, a candidate asks the other nodes whether they would vote for it. The pre-vote does not increment
-//! the term, so a node that rejoins after a partition does not depose a working leader. The `raft` crate works the same
-//! way.
+//! In the *pre-vote*, a candidate asks the other nodes whether they would vote for it. No node increments its term
+//! during the pre-vote. A partitioned node therefore cannot inflate its term, and so does not depose a working leader
+//! after the partition heals. The `raft` crate works the same way.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -38,7 +38,8 @@ impl Candidate {
 }
 
 impl Elector {
-    /// Starts a pre-vote. This is called when the leader's heartbeats have stopped or the previous election has failed.
+    /// Starts a pre-vote for the next term. This method is called when the leader's heartbeats have stopped or the
+    /// previous election has failed.
     pub(super) fn request_pre_votes(&mut self, now: Duration) {
         let last_pre_vote_failed =
             matches!(&self.role, Role::Candidate(candidate) if candidate.is_in_pre_vote());
@@ -93,8 +94,8 @@ impl Elector {
         }
     }
 
-    /// Records a vote or pre-vote, and returns whether this node now has a quorum. If the vote is for a different stage
-    /// or term, ignores it and returns `false`.
+    /// Records a vote or pre-vote, and returns whether this node now has a quorum. A vote for a different stage or term
+    /// is ignored, and the method returns `false`.
     fn record_vote(&mut self, from: &NodeId, stage: Stage, term: Term) -> bool {
         let quorum_size = self.quorum();
         match &mut self.role {
@@ -107,7 +108,7 @@ impl Elector {
     }
 
     /// Makes this node the leader of the current term. The leader acquires and extends its lease by sending *renewal*
-    /// messages to its peers. The lease starts once a quorum has acknowledged the first renewals.
+    /// messages to its peers. The lease starts as soon as a quorum has acknowledged a renewal.
     fn become_leader(&mut self, now: Duration) {
         self.leader = Some(self.id.clone());
         self.last_leader = self.leader.clone();

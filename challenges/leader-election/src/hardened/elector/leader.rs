@@ -1,4 +1,4 @@
-//! The leader role: renews the lease, and resigns if the lease expires.
+//! The leader role. A leader keeps renewing its lease, and resigns if the lease expires.
 //!
 //! The leader sends *renewals* to the voters in periodic *rounds*. A voter that receives a renewal *promises* not to
 //! vote for another node. The promise lasts slightly longer than the lease duration.
@@ -16,7 +16,7 @@ use super::{Elector, Role};
 use crate::Term;
 use crate::hardened::message::Message;
 
-/// The state of a node while it is the leader.
+/// The state of a node while it is the leader. Each `Duration` in this struct is a point in time on the node's clock.
 #[derive(Debug)]
 pub(super) struct Leader {
     elected_at: Duration,
@@ -63,16 +63,17 @@ impl Elector {
 
     /// Returns the time at which the leader resigns if it gets no further replies.
     pub(super) fn resign_at(&self, leader: &Leader) -> Duration {
+        // A new leader has no lease yet. It gets one lease duration to obtain its first lease.
         let initial_deadline = leader.elected_at + self.timing.lease;
         self.lease_until(leader).max(initial_deadline)
     }
 
-    /// Starts a new round of renewals. If a quorum has not acknowledged the current round yet, resends that round's
-    /// unacknowledged renewals instead.
+    /// Starts a new round of renewals. If a quorum has not acknowledged the current round yet, retries that round
+    /// instead. A retry goes to the voters that have not replied.
     ///
     /// A new round goes to all voters, so that all of them know the leader. To save messages, the leader requests only
-    /// as many replies as it needs for a quorum. It asks the voters that replied most recently. In the first round of a
-    /// term, and in every retry, all recipients must reply.
+    /// as many replies as it needs for a quorum. It requests these replies from the voters that replied most recently.
+    /// In the first round of a term, and in every retry, all recipients must reply.
     pub(super) fn send_renewals(&mut self, now: Duration) {
         // Messages carry times in microseconds. Truncate `now` to the same precision, so that it equals the time that
         // the replies echo.
@@ -143,7 +144,7 @@ impl Elector {
         }
     }
 
-    /// Steps down, because too few voters acknowledged the renewals in time. This node then waits before it starts an
+    /// Steps down after too few voters have acknowledged the renewals in time. This node then waits before it starts an
     /// election, so that other nodes can become candidates first.
     pub(super) fn resign(&mut self, now: Duration) {
         self.role = Role::Follower;

@@ -1,11 +1,14 @@
 //! The election algorithm as a pure state machine, with no disk, network or clock.
 //!
 //! [`step`](Elector::step) handles a message, and [`tick`](Elector::tick) handles timeouts. Both take the current time
-//! of the node's monotonic clock. [`output`](Elector::output) returns the resulting actions, with the same contract as
-//! in the `raft` crate: **the term and the vote must be on disk before any message in the same output is sent.**
+//! of the node's monotonic clock. [`output`](Elector::output) returns the resulting actions. As in Raft, **the caller
+//! must write the output's term and vote to disk before it sends the output's messages.**
 //!
-//! Module `candidate` runs elections, module `leader` renews the lease, and module `voter` grants votes. A voter that
-//! receives a renewal *promises* not to vote for another node. The promise lasts slightly longer than the lease. Module
+//! A leader holds a *lease*, a time-limited right to lead, which it renews by sending messages to the other nodes. A
+//! node that receives a renewal *promises* not to vote for anyone else. The promise lasts slightly longer than the
+//! lease.
+//!
+//! Module `candidate` runs elections, module `leader` renews the lease, and module `voter` grants votes. Module
 //! `participant` connects the elector to the [admission](raft::Admission) protocol, which decides when a node with an
 //! empty disk may vote.
 
@@ -29,13 +32,14 @@ use super::message::{Message, Packet};
 use super::timing::Timing;
 use crate::Term;
 
-/// Multiplied by the number of nodes, this constant gives the limit on unsent messages in the output. Replies wait in
-/// the output until a disk write finishes, so a hung write would let them pile up. At the limit, the node drops
-/// incoming messages and thus creates no more replies. A peer sends fewer than ten requests per lease, so with a
-/// working disk the output stays far below the limit.
+/// Limits the unsent messages in the output. The limit is this constant times the cluster size.
+///
+/// Replies wait in the output until a disk write finishes, so they pile up if a write hangs. At the limit, the node
+/// drops incoming messages and thus creates no more replies. A working disk keeps the output far below the limit,
+/// because a peer sends fewer than ten requests per lease period.
 const MAX_UNSENT_PER_NODE: usize = 64;
 
-/// A node, which can be a voter, a candidate or the leader.
+/// The election state machine of one node. The node is a follower, a candidate or the leader.
 pub struct Elector {
     id: NodeId,
     /// All nodes, in the same order on every node.
@@ -45,8 +49,8 @@ pub struct Elector {
 
     /// The latest term that the node has seen. It is persisted.
     term: Term,
-    /// This node's vote in `term`. If the node follows a leader without having voted, the leader counts as its vote.
-    /// The vote is persisted.
+    /// This node's vote in `term`. A node that follows a leader without having voted stores that leader here. The vote
+    /// is persisted.
     voted_for: Option<NodeId>,
 
     role: Role,
@@ -59,7 +63,7 @@ pub struct Elector {
     promise_until: Duration,
     /// The time at which a follower or candidate starts an election. A leader ignores this field.
     election_at: Duration,
-    /// Whether the node has postponed its own candidacy in favor of another candidate.
+    /// Whether the node has *deferred* to another candidate by postponing its own candidacy.
     has_deferred: bool,
     output: Output,
 }
@@ -228,14 +232,14 @@ impl Elector {
         }
     }
 
-    /// Returns the time at which the node should start an election, given that the leader's lease ends at `lease_end`.
-    /// Nodes become candidates one after another, in the order of succession.
+    /// Returns the node's next election time. After `lease_end`, the nodes become candidates one after another, in the
+    /// order of succession.
     fn staggered_election_deadline(&self, lease_end: Duration) -> Duration {
         lease_end + self.timing.stagger * (self.succession_rank(&self.id) + 1)
     }
 
-    /// Returns the time at which the node starts an election after deferring to another candidate or losing
-    /// an election.
+    /// Returns a randomized time for the next election. For example, a node uses this time after it defers to another
+    /// candidate or loses an election.
     fn randomized_election_deadline(&mut self, now: Duration) -> Duration {
         let min_timeout = self.timing.election_timeout;
         now.max(self.promise_until) + self.rng.random_range(min_timeout..min_timeout * 2)

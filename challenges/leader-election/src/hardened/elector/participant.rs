@@ -1,9 +1,9 @@
-//! Connects the [`Elector`] (a node's election state machine) to [`Admission`], the protocol that decides when a node
-//! with an empty disk may vote. `Admission` was written for Raft. The elector has no log, so it always reports an empty
-//! log.
+//! Connects the [`Elector`], a node's election state machine, to [`Admission`]. The admission protocol decides when a
+//! node with an empty disk may vote. That protocol was written for Raft, so it expects each node to have a log. The
+//! elector has no log, and always reports an empty one.
 //!
-//! A node that loses its disk forgets only its term, its vote, and whether it may be bound by a *promise*. A node makes
-//! a promise when it grants a lease to a leader: it will not vote for any other node until the lease has expired.
+//! When a node grants a lease to a leader, the node *promises* not to vote for anyone else until the lease has expired.
+//! A node that loses its disk forgets only three things: its term, its vote, and any such promise.
 
 use std::time::Duration;
 
@@ -62,8 +62,8 @@ impl Participant for Elector {
         }
     }
 
-    /// Returns a no-op message. `Admission` attaches its own data to the elector's messages, and uses this message when
-    /// the elector has nothing to send.
+    /// Returns a no-op message. `Admission` piggybacks its own data on the elector's messages. When the elector has
+    /// nothing to send, the no-op message carries that data.
     fn carrier() -> Packet {
         let message = Message::Refused;
         Packet { term: 0, message }

@@ -2,6 +2,8 @@
 //!
 //! The leader's lease lasts 1000 ms. When a voter receives a request to renew the lease, the voter makes a *promise*:
 //! it will not vote for another node during the next 1010 ms.
+//!
+//! `Message::Vote` is a request for a vote, like Raft's `RequestVote`.
 
 use super::*;
 use crate::hardened::timing::CLOCK_RATE_ERROR;
@@ -40,7 +42,7 @@ fn deliver_all(electors: &mut [Elector; 3], now: Duration, isolated_node: Option
         }
         for (from, to, packet) in outbox {
             let dest = (0..3).find(|&position| node(position) == to);
-            let dest = dest.expect("messages go to nodes");
+            let dest = dest.expect("the destination is one of the three nodes");
             if isolated_node != Some(from) && isolated_node != Some(dest) {
                 electors[dest].step(now, &node(from), packet);
             }
@@ -96,10 +98,11 @@ fn lease_starts_when_renewal_is_sent() {
     assert!(electors[0].leader(renew_at + lease).is_none());
 }
 
-/// The leader's lease must expire before a voter votes for another node, even if the leader's clock is slow. The
-/// voter's clock shows real time, and runs `rate_ratio` times as fast as the leader's clock. The test assumes the worst
-/// case, in which a vote request arrives just as the promise expires. A drift of 1% (`CLOCK_RATE_ERROR`) is safe, but
-/// 1.2% is not.
+/// The leader's lease must expire before a voter votes for another node, even if the leader's clock is slow. A clock
+/// drift of 1% (`CLOCK_RATE_ERROR`) is safe, but 1.2% is not.
+///
+/// The voter's clock is accurate, and runs `rate_ratio` times as fast as the leader's clock. The test assumes the worst
+/// case, in which a vote request arrives just as the voter's promise expires.
 #[test]
 fn lease_is_safe_up_to_one_percent_clock_drift() {
     let lease_overlaps_vote = |rate_ratio: f64| {
@@ -109,7 +112,7 @@ fn lease_is_safe_up_to_one_percent_clock_drift() {
             voter.step(ms(1000) + elapsed, &node(2), packet(2, Message::Vote));
             grants_vote(voter)
         });
-        let leader_elapsed = real_elapsed.expect("promises end").div_f64(rate_ratio);
+        let leader_elapsed = real_elapsed.expect("a vote is granted").div_f64(rate_ratio);
         electors[0].leader(ms(1000) + leader_elapsed).is_some()
     };
     assert!(!lease_overlaps_vote(1.0));
@@ -207,8 +210,8 @@ fn number_of_unsent_messages_is_bounded() {
     assert_eq!(voter.output().messages.len(), 1);
 }
 
-/// A restart resets the leader's clock. An acknowledgement echoes the time at which the leader sent its renewal, so an
-/// acknowledgement from before the restart may look recent. Only its term shows that the acknowledgement is old.
+/// An acknowledgement echoes the timestamp of the leader's renewal request. A restart resets the leader's clock, so a
+/// timestamp from before the restart may look recent. Only the term reveals that such an acknowledgement is old.
 #[test]
 fn ack_from_earlier_term_does_not_grant_lease() {
     let mut restarted_node = elector(0, (1, Some(node(0))), ms(0));

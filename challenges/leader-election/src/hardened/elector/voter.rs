@@ -1,5 +1,6 @@
-//! The voter role: grants votes and follows a leader. On every lease renewal, a voter *promises* not to vote for
-//! another node. The promise lasts slightly longer than the lease.
+//! The voter role: grants votes and follows a leader. A leader holds a *lease*, a time-limited right to lead. Each time
+//! the leader renews its lease, the voter *promises* not to vote for another node. The promise lasts slightly longer
+//! than the lease.
 
 use std::time::Duration;
 
@@ -26,9 +27,9 @@ impl Elector {
         if self.must_not_vote(now) {
             return;
         }
-        // `term` is the term that the candidate proposes. Advance to `term - 1`, so that a candidate is never more than
-        // one term ahead of a quorum. If a node loses its disk, it can then derive the highest term in which it may
-        // have voted.
+        // `term` is the term that the candidate proposes. Advance to `term - 1` before granting the pre-vote, so that a
+        // candidate is never more than one term ahead of a quorum. A node that has lost its disk relies on this rule.
+        // If the highest term in a quorum is T, that node cannot have voted in any term after T + 1.
         if term - 1 > self.term {
             self.enter_term(now, term - 1);
         }
@@ -39,9 +40,9 @@ impl Elector {
         self.defer_to(now, from);
     }
 
-    /// Postpones this node's own candidacy in favor of another candidate. The node never defers twice in a row. The
-    /// other candidate may be unable to receive messages, and waiting for it forever would leave the cluster without a
-    /// leader.
+    /// Postpones this node's own candidacy in favor of another candidate. The node never defers twice in a row, because
+    /// the other candidate may be unable to receive votes. Deferring to such a candidate repeatedly would leave the
+    /// cluster without a leader.
     ///
     /// If both nodes are candidates, the node that comes later in the *order of succession* defers. That order is the
     /// node list, starting after the last leader.
@@ -86,9 +87,9 @@ impl Elector {
     /// Follows the leader of a term and promises not to vote for another node. Returns `true` on success. If the term
     /// is stale, makes no promise and returns `false`.
     ///
-    /// The node may follow a new leader despite a promise to an earlier one. The quorum that elected the new leader
-    /// shares a voter with the quorum of every old lease. That voter could vote only after its promise had expired, so
-    /// the old leases have expired too.
+    /// It is safe to follow a new leader even while a promise to an old leader is in effect. One quorum granted the old
+    /// lease, and another elected the new leader, so some voter belongs to both. That voter could not vote until its
+    /// own promise had expired. The old lease has therefore expired too.
     pub(super) fn follow_leader(&mut self, now: Duration, leader: &NodeId, term: Term) -> bool {
         if term < self.term {
             self.send(leader, Message::Refused);

@@ -13,7 +13,7 @@ pub struct NodeState {
     term: u64,
     /// The newest entries of the log. Every write has a unique value, so two different entries never compare equal.
     log: Vec<Value>,
-    /// The number of older entries that are omitted from `log`.
+    /// The number of log entries that come before `log` and are omitted from the report.
     before: usize,
     /// The commit index, which is the number of committed entries.
     committed: usize,
@@ -28,14 +28,14 @@ impl NodeState {
 /// An entry that some node has reported as committed.
 struct CommittedEntry {
     entry: Value,
-    /// The term of the first node that reported the commit, at the time of that report.
+    /// The term in which the entry was first reported as committed.
     term: u64,
 }
 
 /// The current state of each node, and a record of all leaders and commits observed so far.
 pub struct Invariants {
     states: Vec<NodeState>,
-    /// For each term, the index of the first node that reported itself as the leader.
+    /// Maps each term to the first node that reported itself as the leader of that term.
     leaders: BTreeMap<u64, usize>,
     committed: Vec<CommittedEntry>,
     /// Whether any node has removed entries from its log.

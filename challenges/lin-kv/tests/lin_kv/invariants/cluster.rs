@@ -1,6 +1,6 @@
-//! A five-node cluster in which the test controls all messages and timeouts. Each node has its own clock, so a reply
-//! can be delayed without causing a timeout. The nodes run one of two Raft implementations: the lesson's single-file
-//! version or the `raft` crate.
+//! A five-node cluster in which the test controls all messages and timeouts. The test advances each node's clock
+//! separately, so it can delay a reply without causing a timeout. The nodes run one of two Raft implementations: the
+//! lesson's single-file version or the `raft` crate.
 
 use eddy_bench::simulation::ms;
 use lin_kv::Strategy;
@@ -31,7 +31,8 @@ pub struct Cluster {
     strategy: Strategy,
     nodes: Vec<ControlledNode>,
     pub invariants: Invariants,
-    /// The current leader, or the candidate in the next election. This is always 0 or 1.
+    /// The node that is the candidate in an election, and then the leader of the resulting term. This is always node 0
+    /// or node 1.
     candidate: usize,
     /// Undelivered messages from the current term, oldest first.
     in_flight: Vec<Message>,
@@ -74,7 +75,7 @@ impl Cluster {
     pub fn run_election(&mut self) -> bool {
         if self.strategy == Strategy::Raft {
             // In the `raft` crate, a node denies pre-votes if it has heard from a leader within the last election
-            // timeout. Advance all clocks past that period.
+            // timeout. Advance all clocks by that timeout, so that the nodes will grant pre-votes.
             for node in 0..NODES.len() {
                 self.nodes[node].run_for(Config::default().election_timeout.start);
                 self.observe(node);

@@ -21,8 +21,8 @@ use self::cluster::Cluster;
 /// A leader's behavior during its term.
 #[derive(Clone, Copy, Debug)]
 struct TermPlan {
-    /// The number of writes that the leader accepts, from zero to two. This range is enough for a leader to append no
-    /// entries, fewer entries than the other leader, or more entries than the other leader.
+    /// The number of writes that the leader accepts, from zero to two. With this range, a leader can append no entries
+    /// at all. It can also append fewer or more entries than the other leader did.
     write_count: usize,
     replication: Replication,
 }
@@ -54,12 +54,13 @@ struct Search {
 
 impl Search {
     /// Runs the terms in `plans` on a new cluster, and then recursively tries every plan for the next term. The
-    /// recursion stops at `max_depth`, at a visited state, or if the next candidate loses its election.
+    /// recursion stops after `max_depth` terms, or if the state has already been visited, or if the next candidate
+    /// loses its election.
     fn explore(&mut self, plans: &[TermPlan]) {
         let mut cluster = Cluster::new(self.strategy);
         let run_terms = || {
             for plan in plans {
-                assert!(cluster.run_election(), "a run is deterministic");
+                assert!(cluster.run_election(), "an election failed on replay");
                 cluster.run_term(*plan);
             }
             plans.len() < self.max_depth && cluster.run_election()
@@ -124,8 +125,9 @@ fn one_file_raft_upholds_invariants_under_alternating_leaders() {
 
 #[test]
 fn raft_crate_upholds_invariants_under_alternating_leaders() {
-    // A search of depth 4 takes three times as long with the `raft` crate as with the one-file Raft, so this test
-    // normally uses depth 3. It uses depth 4 in the long test suite (`make sim`), which sets `EDDY_SIM_REPORT`.
+    // A search of depth 4 takes three times as long with the `raft` crate as with the one-file solution
+    // (`src/simple.rs`), so this test normally uses depth 3. It uses depth 4 in the long test suite (`make sim`), which
+    // sets `EDDY_SIM_REPORT`.
     let is_deep_search = std::env::var_os("EDDY_SIM_REPORT").is_some();
     assert_invariants_hold(Strategy::Raft, if is_deep_search { 4 } else { 3 });
 }

@@ -1,4 +1,5 @@
-//! Stores an archive's files in a directory. The archive holds the orders that were evicted from memory.
+//! Stores a node's archive as files in a directory. The *archive* holds the orders that the node has evicted from
+//! memory.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -29,6 +30,7 @@ impl Directory {
 }
 
 impl Files for Directory {
+    /// Creates a file and syncs it to disk. The callback `fill` writes the file's contents.
     fn create(&self, number: FileNumber, fill: Fill) -> DiskWriteFuture<'_> {
         let (dir, path) = (self.0.clone(), self.path(number));
         let write = move || {

@@ -1,4 +1,5 @@
-//! Simulated disks for archive files. The disks survive node crashes, and count how often they are read.
+//! Simulated disks for the archive, where a node stores its old records. The disks survive node crashes, and count how
+//! often they are read.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,14 +1,15 @@
-//! A node's on-disk archive. Each order and each restock has a *record*. When a record has not been used for a while,
-//! the node moves it from memory to the archive.
+//! A node's on-disk archive. The shop keeps a *record* for each order and each restock (a delivery of new stock). When
+//! a record has not been used for a while, the node moves it from memory to the archive.
 //!
 //! An archive is a list of immutable *segments*. Each segment is a file that contains a hash table. A lookup takes two
 //! short reads per segment and needs no index in memory. New records are written as a new segment. In the background,
 //! the newest segments are merged if they are of similar size, as in a log-structured merge tree (O'Neil et al., 1996).
 //! Segment sizes therefore grow geometrically, and the number of segments grows logarithmically.
 //!
-//! The node's Raft log lists the current segments. The log also holds a snapshot of each shard, without the archived
-//! records. To switch to a new list of segments, the node rewrites the log atomically. A crash just before or after the
-//! rewrite leaves unreferenced files, which the node removes when it next starts.
+//! The node's Raft log lists the current segments. The log also holds a snapshot of each shard of the shop's data, and
+//! these snapshots omit the archived records. To switch to a new list of segments, the node rewrites the log
+//! atomically. A crash just before or after the rewrite leaves unreferenced files, which the node removes when it next
+//! starts.
 
 #[cfg(unix)]
 mod directory;
@@ -31,11 +32,12 @@ use segment::{Item, Segment};
 
 use crate::hardened::shop::{Record, ShardId};
 
-/// Each segment should hold at least this many times as many records as all newer segments combined. A segment that
-/// holds fewer records is merged with all newer segments.
+/// Controls when segments are merged. Suppose that all segments newer than segment S hold N records in total. If S
+/// holds fewer than `GROWTH_FACTOR * N` records, it is merged with those newer segments.
 ///
-/// With a factor of 2, each record is written about log2(records in the archive / records in a new segment) times. A
-/// larger factor rewrites records more often, and a smaller factor leaves more segments to search.
+/// With a factor of 2, each record is written about log2(A / B) times, where A is the size of the archive and B is the
+/// size of a new segment. A larger factor rewrites records more often, and a smaller factor leaves more segments to
+/// search.
 const GROWTH_FACTOR: u64 = 2;
 
 /// Identifies a file. Numbers are not reused.
@@ -90,8 +92,8 @@ pub(crate) struct SegmentPlan {
 }
 
 impl Archive {
-    /// Opens the archive that consists of `segments`, oldest first. Verifies every segment before it removes any
-    /// unreferenced file.
+    /// Opens the archive that consists of `segments`, oldest first. Verifies these segments, and only then removes all
+    /// other files.
     ///
     /// # Errors
     ///

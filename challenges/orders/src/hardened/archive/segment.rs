@@ -1,13 +1,13 @@
 //! The archive stores the records of old orders and restocks in immutable files called *segments*. Each segment is a
-//! hash table. Each *item* in the table holds a record, its shard and its key. The items are sorted by hash.
+//! hash table. Each *item* in the table holds a shard ID, a key and a record. The items are sorted by hash.
 //!
 //! A segment has three parts. First come the *buckets*, each a sequence of items. Next is the *directory*, which lists
-//! the offset and checksum of each bucket, and then the end offset of the last bucket. Last is the *footer*, which
-//! holds the directory's offset, the item count, and the base-2 logarithm of the bucket count. All numbers are
-//! little-endian.
+//! the offset and checksum of each bucket. The directory also stores the end offset of the last bucket. Last is the
+//! *footer*, which holds the directory's offset, the item count, and the base-2 logarithm of the bucket count. All
+//! numbers are little-endian.
 //!
-//! A stored record prevents a retried request from taking effect twice, so corruption must never make a record appear
-//! to be missing. A lookup therefore verifies the checksum of the whole bucket.
+//! If corruption made a record appear to be missing, a retried request could take effect twice. A lookup therefore
+//! verifies the checksum of the whole bucket.
 
 use std::cmp::Reverse;
 use std::io::{self, ErrorKind, Write};
@@ -55,7 +55,7 @@ impl Item {
         Ok(serde_json::from_slice(&self.value)?)
     }
 
-    /// Returns the key by which items are sorted in a segment.
+    /// Returns the fields that determine this item's position in a segment.
     fn sort_key(&self) -> (u64, ShardId, &str) {
         (self.hash, self.shard, &self.key)
     }
@@ -71,8 +71,8 @@ impl Item {
 
 /// Returns the hash of a key, which determines its bucket.
 pub(super) fn hash_of(shard: ShardId, key: &str) -> u64 {
-    // The high bits of the hash select the bucket, but the last bytes of a key barely affect those bits in FNV-1a (the
-    // algorithm of `stable_hash_with`). The result therefore needs an extra mixing step.
+    // The high bits of the hash select the bucket. `stable_hash_with` uses FNV-1a, in which the last bytes of a key
+    // barely affect the high bits. The hash therefore needs an extra mixing step.
     let hash = stable_hash_with(shard.into(), key.as_bytes());
     (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd)
 }
@@ -130,6 +130,7 @@ fn bucket_of(hash: u64, bucket_bits: u32) -> u64 {
 #[derive(Clone)]
 pub(super) struct Segment {
     number: FileNumber,
+    /// A handle for reading the file.
     contents: Contents,
     directory_offset: u64,
     count: u64,
@@ -165,8 +166,8 @@ impl Segment {
         }
     }
 
-    /// Reads the whole segment and verifies the checksum of every bucket. The footer has no checksum, so its item
-    /// count is compared with the actual count.
+    /// Reads the whole segment and verifies the checksum of every bucket. The footer has no checksum, so this method
+    /// also checks that the footer's item count is correct.
     pub(super) fn verify(&self) -> io::Result<()> {
         let mut count = 0;
         for bucket in 0..1 << self.bucket_bits {

@@ -1,5 +1,5 @@
-//! Tests the archive by comparing it with an in-memory map (the model). Also tests how the archive handles crashes and
-//! corrupt files.
+//! Tests the archive, which stores order records on disk in immutable files called *segments*. The tests compare the
+//! archive with an in-memory map (the *model*), and check how the archive handles crashes and corrupt files.
 
 use eddy_bench::seed::Seed;
 use rand::RngExt;
@@ -102,7 +102,8 @@ fn lookup_returns_the_latest_record() {
     }
 }
 
-/// The test simulates a crash by reopening the archive with an earlier list of segments.
+/// The test simulates a crash by reopening the archive with an earlier list of segments. A segment that is missing from
+/// that list is *unreferenced*.
 #[test]
 fn unreferenced_segment_is_discarded_after_a_crash() {
     let records = |numbers: std::ops::Range<u64>| -> Model {
@@ -115,8 +116,8 @@ fn unreferenced_segment_is_discarded_after_a_crash() {
     let model = records(0..300);
     add_records(&mut archive, &model);
     let (referenced_segments, referenced_bytes) = (archive.segments(), files.bytes("n0"));
-    // Adding a second segment triggers a merge. The file of the first segment stays on disk, because the test does not
-    // call `remove_replaced`.
+    // Adding a second segment triggers a merge, which replaces both segments with a new one. The first segment's file
+    // stays on disk, because the test does not call `remove_replaced` to delete it.
     add_records(&mut archive, &records(200..700));
     assert_eq!(archive.segments().len(), 1);
     assert_ne!(archive.segments(), referenced_segments);
@@ -152,8 +153,8 @@ fn corrupt_record_is_reported_as_an_error() {
     add_records(&mut archive, &[((0, "order/o1".into()), record(1))].into());
     files.damage("n0", |bytes| bytes[10] ^= 1);
     assert!(open(&files, &archive.segments()).is_err());
-    // A file can also become corrupt after the archive has opened it. A lookup must therefore verify the checksum of
-    // the hash bucket that it reads.
+    // A file can also become corrupt after the archive has opened it, so each lookup must verify a checksum too. To
+    // test this, open the corrupt segment directly.
     let contents = files.of("n0").open(1).expect("the file exists");
     let segment = Segment::open(1, contents).expect("the footer is intact");
     let hash = segment::hash_of(0, "order/o1");

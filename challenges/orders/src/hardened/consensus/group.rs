@@ -1,8 +1,8 @@
 //! One node's replica of a shard. The replicas of a shard form a Raft group, and [`Group`] is this node's part of it.
 //!
-//! A shard keeps a *record* for each order and for each restock (a request that adds stock). Records that have not been
-//! used recently are evicted from memory to the node's *archive* on disk. An order is *open* until this shard has
-//! finished its part of the order's two-phase commit.
+//! Each shard holds part of an online shop's data. It keeps a *record* for each order and for each restock (a request
+//! that adds stock). Records that have not been used recently are evicted from memory to the node's *archive* on disk.
+//! An order is *open* until this shard has finished its part of the order's two-phase commit.
 //!
 //! An idle group goes to sleep. The leader attaches a sleep request to its heartbeats, and sleeps once all followers
 //! have agreed. A follower agrees only if it has committed the whole log. A sleeping group sends nothing and ignores
@@ -51,8 +51,8 @@ pub(super) struct RecordCounts {
 pub(super) struct Group {
     id: ShardId,
     raft: Raft<Command>,
-    /// Prevents this replica from voting after a disk loss, until voting is safe again. The replica is then
-    /// *readmitted*.
+    /// If this replica loses its disk, the *admission protocol* keeps the replica from voting until it can safely vote
+    /// again.
     admission: Admission<Raft<Command>>,
     shard: Shard,
     applied_index: Index,
@@ -65,14 +65,14 @@ pub(super) struct Group {
     /// Reads for which Raft has confirmed this node's leadership. Each read is paired with a log index, and is served
     /// once `applied_index` reaches that index.
     confirmed_reads: Vec<(ReadId, Index)>,
-    /// Whether anything has happened that the next iteration of the event loop must process.
+    /// Whether the group has new input for the next iteration of the event loop.
     has_input: bool,
     /// The time of the last client request, or of the last Raft message with new information.
     last_active_at: Duration,
     is_asleep: bool,
     /// The followers that are known to be asleep. Only the leader uses this set.
     sleeping_followers: BTreeSet<NodeId>,
-    /// Moves the shard's replicas to other nodes when necessary. A group whose replicas can move never sleeps.
+    /// Moves the shard's replicas to other nodes when necessary. If such moves are possible, the group never sleeps.
     movement: Movement,
 }
 
@@ -117,8 +117,8 @@ impl Group {
         self.admission.state()
     }
 
-    /// Returns whether this replica is a voter. A replica that has lost its disk does not count as a voter until it
-    /// is readmitted.
+    /// Returns whether this replica is a voter. A replica that has lost its disk does not count as a voter until the
+    /// admission protocol lets it vote again.
     pub(super) fn is_member(&self) -> bool {
         self.raft.is_member() && self.admission_state().status != Status::Recovering
     }
@@ -157,9 +157,9 @@ impl Group {
         Some(receiver)
     }
 
-    /// Handles a packet from another replica. Most packets wake a sleeping group. Heartbeats, `AppendEntries` replies
-    /// and `PreVote` replies wake it only if their term differs from the current term. If the term is the same, such a
-    /// packet may simply have been in flight when the group fell asleep.
+    /// Handles a packet from another replica. Most packets wake a sleeping group. The exceptions are heartbeats,
+    /// `AppendEntries` replies and `PreVote` replies from the current term. Such packets may simply have been in flight
+    /// when the group fell asleep.
     pub(super) fn receive(&mut self, now: Duration, from: &NodeId, envelope: Envelope<Command>) {
         // `note` is the admission protocol's data, which is piggybacked on the packet.
         let (packet, note) = envelope.into_packet_and_note();
@@ -178,7 +178,7 @@ impl Group {
         self.has_input = true;
     }
 
-    /// Wakes the group, so that it checks Raft's timeouts again.
+    /// Wakes the group, so that Raft's timeouts apply again.
     pub(super) fn wake(&mut self, now: Duration) {
         self.last_active_at = now;
         self.has_input = true;
@@ -189,8 +189,8 @@ impl Group {
     }
 
     /// Returns Raft's output for this iteration of the event loop, or `None` if nothing has happened since the last
-    /// call. If `is_tick` is true and the group is awake, this method first checks Raft's timeouts. Diagnostic messages
-    /// go to `log`.
+    /// call. `is_tick` is true if the periodic timer has fired. In that case, this method first checks Raft's timeouts,
+    /// provided that the group is awake. Diagnostic messages go to `log`.
     ///
     /// # Errors
     ///
@@ -233,7 +233,7 @@ impl Group {
         self.admission.output(std::mem::take(&mut work.messages))
     }
 
-    /// Returns whether a follower still needs the current snapshot and the entries after it, so that both must be kept.
+    /// Returns whether a follower still needs the current snapshot and the entries after it.
     pub(super) fn must_keep_snapshot(&self) -> bool {
         let has_snapshot = self.raft.persistent().snapshot.is_some();
         self.raft.is_sending_snapshot() || has_snapshot && self.raft.has_lagging_follower()
@@ -308,7 +308,7 @@ impl Group {
             .filter(self.raft.take_messages_during_write(now))
     }
 
-    /// Compacts the log, and returns the Raft records that the caller must write to the new log file.
+    /// Compacts the log, and returns the data that the caller must write to the new log file.
     ///
     /// Normally, this method evicts the shard's idle records, and replaces the applied entries with a new snapshot. The
     /// caller must already have archived those idle records. If `must_keep_snapshot` is true and a snapshot exists,
@@ -355,8 +355,8 @@ impl Group {
         }
     }
 
-    /// Looks up an order by its ID, in memory or in the archive. Each order has a *home shard*, which stores the
-    /// order's commit decision and its payments. On any other shard, this method returns `None`.
+    /// Looks up an order by its ID, in memory or in the archive. Returns `None` if this shard is not the order's *home
+    /// shard*, which stores the order's commit decision and payments.
     ///
     /// # Errors
     ///
@@ -402,8 +402,8 @@ impl Group {
             self.shard = serde_json::from_str(&snapshot.data)?;
             self.applied_index = snapshot.last_included_index;
             self.last_used.clear();
-            // Drop the proposals that the snapshot covers. The snapshot does not include their outputs, so their
-            // clients must retry.
+            // Drop the proposals that the snapshot covers. The snapshot does not include the outputs of those commands,
+            // so the clients must retry.
             self.proposals = self.proposals.split_off(&(self.applied_index + 1));
         }
         for entry in work.committed {

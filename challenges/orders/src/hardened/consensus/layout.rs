@@ -1,4 +1,5 @@
-//! The settings that determine where data is stored. These settings must not change when a node restarts.
+//! The settings that determine where the online shop stores its data. These settings must not change when a node
+//! restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,13 +11,14 @@ use crate::hardened::placement::Placement;
 use crate::hardened::sharding::Sharding;
 use crate::hardened::shop::{Command, Shard, ShardId};
 
-/// The settings that determine the shard of each key and the initial voters of each shard. If these settings changed, a
-/// node would look for products in the wrong shard, or start an empty duplicate of an existing Raft group.
+/// The settings that assign keys to shards, and shards to nodes. Each shard is a Raft group. If these settings changed,
+/// a node would look for a product in the wrong shard, or start an empty duplicate of an existing Raft group.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Layout {
     /// The number of shards.
     shards: u32,
-    /// The nodes that hold shards from the start. All other nodes are spares, which join the Raft groups later.
+    /// The initial nodes, which hold the shards when the cluster is created. All other nodes are spares, which join the
+    /// Raft groups later.
     first_nodes: BTreeSet<NodeId>,
 }
 
@@ -43,10 +45,10 @@ impl Layout {
         })
     }
 
-    /// Returns an error message if the stored data was evidently written with a different shard count. `groups` holds
-    /// the persistent Raft state of each shard.
+    /// Returns an error message if the stored data cannot have been written with this layout's shard count. `groups`
+    /// holds the persistent Raft state of each shard.
     ///
-    /// Logs from release 0.1.0 need this check because they do not record a layout.
+    /// This check is needed for logs that were written by release 0.1.0, which did not store the layout.
     pub(super) fn find_shard_conflict(
         &self,
         groups: &BTreeMap<ShardId, Persistent<Command>>,
@@ -70,9 +72,10 @@ impl Layout {
     }
 }
 
-/// Returns the names of the products that appear in a Raft group's snapshot or in later `Restock` commands.
+/// Returns the product names that appear in a Raft group's snapshot or in the `Restock` commands of its log.
 fn product_names(group: &Persistent<Command>) -> Vec<String> {
-    // If the snapshot cannot be parsed, ignore it for now. The node will stop when the group applies that snapshot.
+    // A snapshot that cannot be parsed is safe to ignore here. The node will stop later, when the Raft group tries to
+    // apply that snapshot.
     let snapshot = group.snapshot.as_ref();
     let shard: Option<Shard> =
         snapshot.and_then(|snapshot| serde_json::from_str(&snapshot.data).ok());

@@ -41,17 +41,17 @@ use crate::hardened::shop::{Command, Order, OrderForm, Output, Shard, ShardId};
 /// and a shorter interval would spread them over more messages.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A message from one node to another. It bundles the *packets* (Raft messages) of all groups that include both nodes.
+/// A message from one node to another. It bundles the *packets* (Raft messages) of all groups that the two nodes share.
 /// On the wire: `{"type": "raft", "packets": [[shard, packet], …]}`.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Message {
     packets: Vec<(ShardId, Envelope<Command>)>,
-    /// One *sleep request* for each idle group that the sender leads. A sleeping group pauses its heartbeats and
-    /// timers.
+    /// One *sleep request* for each inactive group that the sender leads. The request asks the receiver to put the
+    /// group to sleep. A sleeping group pauses its heartbeats and timers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sleep: Vec<SleepRequest>,
-    /// The sleep requests that the sender has accepted. The sender echoes them to the leader as acknowledgments.
+    /// Acknowledgments of sleep requests. A follower acknowledges a request by echoing it to the leader.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sleeping: Vec<SleepRequest>,
 }
@@ -74,8 +74,8 @@ pub(crate) struct Groups {
     placement: Placement,
     /// The initial replicas of each shard.
     initial_replicas: BTreeMap<ShardId, Ranking>,
-    /// The list of spares that have joined the cluster. A *spare* is a node that starts without shards. The field is
-    /// `None` until this node has learned which spares have joined.
+    /// The spares that have joined the cluster, or `None` until this node has learned that list. A *spare* is a node
+    /// that starts without shards.
     joined: RefCell<Option<Vec<NodeId>>>,
     /// How long a replica may be unresponsive before it is replaced. With `None`, unresponsive replicas are kept.
     replace_after: Option<Duration>,
@@ -85,7 +85,7 @@ pub(crate) struct Groups {
     archive: RefCell<Archive>,
     /// The slot in which a background merge of archive files stores its result.
     merge_result: MergeResult,
-    /// A record that no command has used for this long is *idle*, and may be evicted to the archive.
+    /// How long a record must go unused before it counts as *idle*. Idle records may be evicted to the archive.
     idle_timeout: Duration,
     /// The time of the next check for idle records, measured from `start`.
     next_idle_check_at: Cell<Duration>,
@@ -102,8 +102,8 @@ impl Groups {
     ///
     /// # Errors
     ///
-    /// Returns an error if the disk is unreadable or corrupt, or if its data was written under a different `placement`
-    /// of shards on nodes.
+    /// Returns an error if the disk is unreadable or corrupt. Also returns an error if the data on disk was written
+    /// with a different `placement` (the assignment of shards to nodes).
     pub(crate) fn new(
         cx: &Context,
         disk: impl Disk,
@@ -165,12 +165,12 @@ impl Groups {
         let raft = Raft::new(id, initial_replicas, config, seed, persistent);
         let admission = raft.admission(admission_state, seed);
         let joined = self.joined.borrow();
-        // The ranking lists the nodes that may hold the shard, in order of preference. A leader uses `movement` to move
-        // its group to other nodes.
+        // The ranking lists the nodes that may hold the shard, in order of preference.
         let ranking = joined.as_ref().and_then(|joined| {
             let mut rankings = self.placement.rankings(joined);
             rankings.remove(&shard)
         });
+        // If this replica becomes the leader, `Movement` migrates the shard to the preferred nodes.
         let movement = Movement::new(self.replace_after, self.placement.has_spares(), ranking);
         let group = Group::new(shard, raft, admission, movement);
         self.groups.borrow_mut().insert(shard, group);
@@ -192,8 +192,8 @@ impl Groups {
         }
     }
 
-    /// Updates the list of spares that have joined, which is sorted by join time. The list only grows, so `joined`
-    /// replaces the current list only if `joined` is longer.
+    /// Updates the list of joined spares. That list is sorted by join time and only grows, so `joined` replaces the
+    /// current list only if `joined` is longer.
     pub(crate) fn update_joined(&self, joined: Vec<NodeId>) {
         let is_outdated = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
         if !self.joined.borrow().as_ref().is_none_or(is_outdated) {
@@ -243,8 +243,8 @@ impl Groups {
         loop {
             let is_tick_due = next_tick_at <= Instant::now();
             if is_tick_due {
-                // The process may have been paused, for example by a fault. Yield, so that the messages that arrived
-                // during the pause are handled before the groups check their deadlines.
+                // The process may just have resumed from a pause. Yield, so that the messages that arrived during the
+                // pause are handled before the groups check their deadlines.
                 yield_now().await;
                 next_tick_at = Instant::now() + TICK_INTERVAL;
             }
@@ -266,8 +266,8 @@ impl Groups {
         }
     }
 
-    /// Returns the state that Eddy's visualizations show. For each shard, it includes this node's Raft role and the
-    /// stock of the shard's products.
+    /// Returns the state to show in the diagrams of a test run. For each shard, the state includes this node's Raft
+    /// role and the stock of the shard's products.
     fn display_state(&self) -> Value {
         let groups = self.groups.borrow();
         let shards = groups.iter().map(|(shard, group)| {
@@ -309,8 +309,8 @@ impl Groups {
 
     /// Takes the outgoing packets out of each group's Raft output, and returns them.
     ///
-    /// Also adds each group's *admission state* to the next log write. That state says whether the replica may vote. A
-    /// replica that has lost its disk must not vote.
+    /// Also adds each group's *admission state* to the next log write. That state says whether the replica may vote.
+    /// For example, a replica that has lost its disk must not vote.
     fn take_packets(
         &self,
         work: &mut [(ShardId, RaftOutput<Command>)],
@@ -429,8 +429,9 @@ impl Replicas for Groups {
         group?.raft().leader_id().cloned()
     }
 
-    /// Wakes the shard, and every sleeping shard with the same leader. If that leader is dead, its shards then hold
-    /// their elections at the same time. Otherwise the first request for each shard would wait for a separate election.
+    /// Wakes the group of `shard`, and every sleeping group that `leader` leads. If that leader is dead, all these
+    /// groups then hold their elections at the same time. If the groups were woken one by one, the first request to
+    /// each group would have to wait for an election.
     fn suspect_leader(&self, shard: ShardId, leader: &NodeId) {
         for (id, group) in self.groups.borrow_mut().iter_mut() {
             let has_same_leader = group.raft().leader_id() == Some(leader);

@@ -38,15 +38,16 @@ const RETRY_AFTER: Duration = Duration::from_secs(10);
 /// The state that a leader uses to move its group to other nodes.
 #[derive(Clone, Debug)]
 pub(super) struct Movement {
-    /// How long a voter may be unresponsive before it is replaced, or `None` to never replace voters. After an
-    /// election, Raft adds a grace period of up to 2.4 s for each voter's first reply.
+    /// How long a voter may be unresponsive before it is replaced, or `None` to never replace voters. A newly elected
+    /// leader waits up to 2.4 s longer for each voter's first reply.
     replace_after: Option<Duration>,
     /// Whether the cluster has spares, which are nodes that start without shards and join later.
     has_spares: bool,
     /// The nodes that may hold the shard, in order of preference. This is `None` until this node learns which nodes
     /// have joined the cluster. The group does not move until then.
     ranking: Option<Ranking>,
-    /// The nodes that did not respond to this leader, each with the time at which it gets another chance.
+    /// The nodes that did not respond to this leader. Each value is the time at which the leader may try that node
+    /// again.
     retry_times: BTreeMap<NodeId, Duration>,
 }
 
@@ -68,9 +69,9 @@ impl Movement {
         self.ranking = Some(ranking);
     }
 
-    /// Returns whether the group can ever move. A group that can move must not *sleep*, that is, pause its heartbeats
-    /// and timers while it is idle. A sleeping leader would not notice a dead voter, and a sleeping follower could miss
-    /// its own removal.
+    /// Returns whether the group can ever move. An idle group normally *sleeps*: it pauses its heartbeats and timers. A
+    /// group that can move must stay awake. A sleeping leader would not notice a dead voter, and a sleeping follower
+    /// could miss its own removal.
     pub(super) fn can_move(&self) -> bool {
         self.has_spares || self.replace_after.is_some()
     }

@@ -1,9 +1,10 @@
 //! The durable state of a node: one log file and one archive. The node runs one Raft group per shard, and all groups
 //! share the log and the archive. The archive consists of immutable files called *segments*.
 //!
-//! Each order and each restock has a *record*, which is *idle* if it has not been used recently. When the log grows too
-//! large, the node *compacts* it. A compaction first moves the idle records to the archive, so that they take no space
-//! in memory or in snapshots. It then replaces the log with snapshots of all groups.
+//! The shop keeps a *record* for each order and each restock (a delivery of new stock). A record is *idle* if it has
+//! not been used recently. The node *compacts* its log when the log grows too large, or when many records are idle. A
+//! compaction first moves the idle records to the archive, so that they take no space in memory or in snapshots. It
+//! then replaces the log with snapshots of all groups.
 //!
 //! The replicas of a shard may archive different records. This is harmless for two reasons. A node loads an archived
 //! record back into memory before a command uses it. Also, a snapshot that is sent to another node includes the
@@ -24,15 +25,14 @@ use super::layout::Layout;
 use crate::hardened::archive::{Archive, FileNumber, Files, SegmentPlan};
 use crate::hardened::shop::{Command, ShardId};
 
-/// The number of idle records that may stay in memory before a compaction is forced. A lower limit rewrites the log
-/// more often, and a higher limit noticeably increases the memory use of a lightly loaded node.
+/// Idle records trigger a compaction only if there are at least this many. A lower limit rewrites the log more often,
+/// and a higher limit noticeably increases the memory use of a lightly loaded node.
 const MAX_IDLE_RECORDS: usize = 1000;
 
 /// The interval at which idle records are counted. A longer interval leaves more idle records in memory.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
-/// An entry of the log file. In this name and in Raft's `Record`, "record" means a log entry, not the record of an
-/// order or a restock.
+/// An entry in the log file.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum NodeRecord {
@@ -50,7 +50,7 @@ pub(super) struct Recovered {
 }
 
 /// Reads the log file and opens the archive segments that it lists. Prints a warning if the last write was torn.
-/// `min_compaction_bytes` is the size below which the log is not compacted.
+/// `min_compaction_bytes` is the smallest log size that can trigger a compaction.
 ///
 /// # Errors
 ///
@@ -141,8 +141,8 @@ impl Groups {
     /// Moves idle records to the archive, and replaces the log with snapshots of all groups.
     ///
     /// The shards cannot change during the compaction, because the task that calls this method is the only task that
-    /// applies commands. If a group is sending its snapshot to another node, the group keeps that snapshot and all
-    /// later entries.
+    /// applies commands. A group is skipped if one of its followers still needs the current snapshot. Such a group
+    /// archives nothing, and keeps that snapshot and all later entries.
     pub(super) async fn compact(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
         if let Some((number, outcome)) = self.merge_result.take() {
             outcome?;

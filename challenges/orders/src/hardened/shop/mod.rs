@@ -7,10 +7,12 @@
 //! Outcomes are kept forever, but they need not all stay in memory. Each outcome is stored in a `Record`, which the
 //! caller may evict. Before the caller applies a command, it must restore any evicted record that the command needs.
 //!
-//! An order can span several shards, so it goes through a two-phase commit. First, each shard votes by trying to
-//! reserve its items. The order is accepted only if all shards succeed. Second, each shard *settles* the order: it
-//! sells the reserved items or releases them. Finally, the order's *home shard* records the *decision* (accepted or
-//! rejected).
+//! An order's products can be in several shards, so the order goes through a two-phase commit. In phase one, each shard
+//! votes by trying to reserve its items. The order is accepted only if all shards succeed. In phase two, each shard
+//! *settles* the order: it sells the reserved items or releases them.
+//!
+//! Each order also has a *home shard*, which is derived from the order ID. After phase two, the home shard records the
+//! *decision* (accepted or rejected).
 
 mod record;
 mod shard;
@@ -36,7 +38,7 @@ pub type Quantities = Box<[(String, u64)]>;
 pub struct OrderForm {
     /// The ID of the order.
     pub order: String,
-    /// The order's home shard, which is derived from the order ID. That shard stores the decision and the payments.
+    /// The order's home shard, which stores the decision and the payments.
     pub home: ShardId,
     /// The ordered quantities, grouped by shard. No shard occurs twice. A map would take four times as much memory as
     /// this slice.
@@ -65,8 +67,8 @@ impl OrderForm {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// Increases a product's stock, at most once per restock ID. The restock is refused if the number of items in stock
-    /// plus the number sold would exceed `u64::MAX`.
+    /// Increases a product's stock, at most once per restock ID. The restock is refused if the product's total (items
+    /// in stock plus items sold) would exceed `u64::MAX`.
     Restock {
         /// The ID of the restock.
         restock: String,
@@ -136,13 +138,13 @@ pub enum Output {
     Done,
     /// The shard's vote: true if it has reserved its part of the order.
     Reserved(bool),
-    /// The decision on an order that all shards have settled: true if it is accepted. `Decided(false)` is also the
-    /// outcome of a refused restock.
+    /// The decision on an order, after all shards have settled it. The value is true if the order is accepted.
+    /// `Decided(false)` is also the outcome of a refused restock.
     Decided(bool),
     /// The state of the payment.
     Payment(PaymentStatus),
-    /// The payment is stored and the home shard knows the order, but the order is not decided yet. The payment's status
-    /// depends on that decision.
+    /// The payment and its order have both reached the home shard, but the order is not decided yet. The payment's
+    /// status depends on that decision.
     Undecided,
 }
 
@@ -154,6 +156,6 @@ pub enum PaymentStatus {
     Paid,
     /// The payment is on hold, because it reached the home shard before the order did.
     Held,
-    /// The payment was refunded, because the order was rejected or another payment had already paid for it.
+    /// The payment was refunded, because the order was rejected or was already paid for.
     Refunded,
 }

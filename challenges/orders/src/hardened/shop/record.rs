@@ -1,16 +1,17 @@
-//! The records that a shard stores, and their keys. There is one record per order, and one per *restock* (a request
-//! that adds stock).
+//! Defines the records that a shard stores, and the key of each record. There is one record per order, and one per
+//! *restock* (a request that adds stock).
 //!
 //! Products are partitioned across shards, so an order can involve several shards. A shard's *part* of an order
-//! consists of the order's products that belong to that shard. Each order also has a *home shard*, which is derived
-//! from the order ID. The home shard stores the order's payments, and the *decision* to accept or reject the order.
+//! consists of the items whose products belong to that shard. Each order also has a *home shard*, which is derived from
+//! the order ID. The home shard stores the order's payments. It also stores the final *decision*: whether the order was
+//! accepted or rejected.
 
 use serde::{Deserialize, Serialize};
 
 use super::Command;
 
-/// The state that a shard stores for an order or a restock. A restock's record is empty. It only shows that the restock
-/// ID has been used.
+/// The state that a shard stores for an order or a restock. A restock's record is empty, and exists only to mark the
+/// restock ID as used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     /// The state of this shard's part of an order, or `None` if no command has affected that part.
@@ -31,8 +32,8 @@ impl Record {
 /// The state of an order at its home shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
-    /// Whether the order was accepted. This is `None` until every shard involved has either sold its items or released
-    /// its reservation.
+    /// Whether the order was accepted, or `None` if the decision has not been recorded yet. The decision is recorded
+    /// last, after every shard involved has sold its items or released its reservation.
     pub accepted: Option<bool>,
     /// The IDs of the payments, oldest first. If the order is accepted, the first payment pays for it, and all later
     /// payments are refunded.
@@ -43,7 +44,7 @@ pub struct Order {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum PartState {
-    /// The shard has reserved the items, and waits for the decision.
+    /// The shard has reserved the items, and is waiting to be told whether to sell or release them.
     Reserved,
     /// The shard had too few items in stock.
     Refused,
@@ -54,8 +55,9 @@ pub(super) enum PartState {
 }
 
 impl Command {
-    /// Returns the key of the record that the command accesses. No command accesses more than one record. `Join`
-    /// accesses none, so nothing is stored under its key.
+    /// Returns the key of the record that the command accesses. No command accesses more than one record.
+    ///
+    /// `Join` accesses no record. It has a key anyway, but nothing is stored under that key.
     pub fn key(&self) -> String {
         match self {
             Self::Restock { restock, .. } => restock_key(restock),

@@ -89,12 +89,12 @@ impl Shard {
         self.products.get(product).copied().unwrap_or_default()
     }
 
-    /// Returns all products that were ever restocked, by name.
+    /// Returns all products that were ever restocked, sorted by name.
     pub fn products(&self) -> impl Iterator<Item = (&String, &Product)> {
         self.products.iter()
     }
 
-    /// Formats the stock of all products as one line, for display in the run visualizations.
+    /// Formats the stock of all products as one line of text, for the diagrams of a test run.
     pub fn stock_line(&self) -> String {
         let stock = self.products.iter();
         let stock = stock.map(|(name, product)| format!("{name} {}", product.stock));
@@ -121,7 +121,7 @@ impl Shard {
         self.records.len()
     }
 
-    /// Returns the records that may be evicted, with their keys. Only the records of open orders are left out.
+    /// Returns the records that may be evicted, with their keys. These are all records except those of open orders.
     pub fn closed_records(&self) -> impl Iterator<Item = (&String, &Record)> {
         let is_open = |key: &str| {
             order_id_from_key(key).is_some_and(|order| self.open_orders.contains_key(order))
@@ -150,9 +150,10 @@ impl Shard {
         self.open_orders.values()
     }
 
-    /// Adds `quantity` items to a product's stock. Returns `Output::Decided(false)` to refuse the restock if the sum of
-    /// all the product's restocks would overflow a `u64`. No field of a [`Product`] can exceed that sum, so this check
-    /// protects every field from overflow.
+    /// Adds `quantity` items to a product's stock.
+    ///
+    /// If the sum of all the product's restocks would overflow a `u64`, this method refuses the restock and returns
+    /// `Output::Decided(false)`. No field of a [`Product`] can exceed that sum, so no field can overflow.
     ///
     /// A refusal is not recorded. The sum only grows, so a retry would be refused too.
     fn restock(&mut self, id: &str, product: &str, quantity: u64) -> Output {
@@ -246,7 +247,8 @@ impl Shard {
         self.set_part_state(&form.order, part);
     }
 
-    /// Records the decision on an order at its home shard, and closes the order. The first decision is final.
+    /// Records an order's decision and closes the order. The first decision is final. This shard must be the order's
+    /// home shard.
     fn decide(&mut self, order: &str, accepted: bool) {
         self.open_orders.remove(order);
         let order = self.order_mut(order);

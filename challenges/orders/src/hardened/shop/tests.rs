@@ -1,8 +1,8 @@
 //! Tests the effect of each command on a shard, and checks that commands are idempotent.
 //!
-//! An order goes through a two-phase commit. Each shard reserves its part of the order, and then *settles* that part by
-//! selling or releasing the items. Finally, the order's *home* shard records the decision. An order is *open* at a
-//! shard until the shard has applied its last command for that order.
+//! An order goes through a two-phase commit. Each shard reserves the items for its part of the order, and then
+//! *settles* that part by selling or releasing the items. Finally, the order's *home* shard records the decision. An
+//! order is *open* at a shard until the shard has finished its share of these steps.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,8 @@ use rand::RngExt;
 
 use super::*;
 
-/// Returns an order for product `p`. `home` is the shard that stores the order's decision, and `parts` gives the
-/// quantity to take from each shard.
+/// Returns an order for product `p`. `order` is the order's ID, and `home` is the shard that stores its decision. Each
+/// pair in `parts` is a shard and the quantity to take from that shard.
 fn order_form(order: &str, home: ShardId, parts: &[(ShardId, u64)]) -> Rc<OrderForm> {
     let part = |(shard, quantity): &(ShardId, u64)| (*shard, [("p".to_owned(), *quantity)].into());
     Rc::new(OrderForm {
@@ -57,7 +57,7 @@ fn decide(shard: &mut Shard, order: &str, accepted: bool) {
     shard.apply(&Command::Decide { order, accepted });
 }
 
-/// Pays for order `o`.
+/// Pays for order `o`. `payment` is the ID of the payment.
 fn pay(shard: &mut Shard, payment: &str) -> Output {
     let (order, payment) = ("o".into(), payment.into());
     shard.apply(&Command::Pay { order, payment })
@@ -162,8 +162,8 @@ fn home_shard_keeps_order_open_until_it_is_decided() {
     assert_eq!((product.stock, product.reserved), (2, 0));
 }
 
-/// If a payment arrives before its order, the shard *holds* the payment. Once the order is accepted, the first payment
-/// is applied and the second is refunded.
+/// If a payment arrives before its order, the shard *holds* the payment. Here, two payments are held. Once the order is
+/// accepted, the first payment is applied and the second is refunded.
 #[test]
 fn first_held_payment_is_applied_after_acceptance() {
     let mut shard = Shard::new(1);
@@ -172,6 +172,7 @@ fn first_held_payment_is_applied_after_acceptance() {
     shard.apply(&Command::Begin(order_form("o", 1, &[(2, 1)])));
     assert_eq!(pay(&mut shard, "y1"), Output::Undecided);
     decide(&mut shard, "o", true);
+    // The first decision is final, so the following rejection has no effect.
     decide(&mut shard, "o", false);
     assert_eq!(pay(&mut shard, "y1"), Output::Payment(PaymentStatus::Paid));
     let refunded = Output::Payment(PaymentStatus::Refunded);
@@ -206,8 +207,8 @@ fn random_command(rng: &mut impl rand::Rng) -> Command {
     }
 }
 
-/// A shard stores the outcomes of commands in records. A *closed* record belongs to no open order, so it can be evicted
-/// from memory and restored on demand. Evicting records at random must not change any outcome.
+/// A shard stores the outcomes of commands in records. A record is *closed* unless it belongs to an open order. Closed
+/// records can be evicted from memory and restored on demand. Evicting them at random must not change any outcome.
 #[test]
 fn eviction_does_not_change_outcomes() {
     for seed in 0..50 {

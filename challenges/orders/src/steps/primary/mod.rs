@@ -84,7 +84,7 @@ struct PrimaryOk {
 
 /// The behavior that differs between the lesson's steps: which node is the primary, and when a client gets its reply.
 pub(crate) trait Step: 'static {
-    /// Returns which of a shard's `members` is the primary, as far as this node knows.
+    /// Returns which of a shard's `members` this node believes to be the primary, or `None` if it knows of no primary.
     fn primary(&self, replicas: &PrimaryBackup, members: &[NodeId], cx: &Context)
     -> Option<NodeId>;
 
@@ -96,7 +96,7 @@ pub(crate) trait Step: 'static {
         cx: &Context,
     );
 
-    /// Joins the cluster, which may have been running for some time.
+    /// Adds this node to the cluster. The other nodes may have been running for some time.
     fn join_cluster(&self, replicas: &PrimaryBackup, cx: &Context);
 
     /// Handles a message of the Bully algorithm.
@@ -199,7 +199,8 @@ impl PrimaryBackup {
             .is_some_and(|at| at.elapsed() < SUSPECT_AFTER)
     }
 
-    /// Returns a copy of a shard's state to send to a backup, or `None` if this node is not the primary.
+    /// Returns a copy of a shard's state to send to a backup, or `None` if this node is not the primary. If this node
+    /// has only just become the primary, it first starts a new *epoch* (its period as primary) with a random ID.
     fn state_for_backup(&self, cx: &Context, shard: ShardId) -> Option<(Version, Shard)> {
         if !self.is_primary_of(cx, shard) {
             return None;
@@ -273,6 +274,7 @@ impl PrimaryBackup {
         for (node, call) in calls {
             let reply: Result<PrimaryOk> = call.await;
             if reply.is_err() {
+                // Without an entry in `last_heard`, the backup no longer counts as live.
                 self.0.last_heard.borrow_mut().remove(node);
             }
         }

@@ -24,10 +24,10 @@ struct EntryContent {
     voters: Option<Voters>,
 }
 
-/// Checks the safety properties in Figure 3 of the Raft paper after every step.
+/// Checks the safety properties from Figure 3 of the Raft paper after every step of the simulated cluster.
 #[derive(Default)]
 pub struct Invariants {
-    /// The index of the server that was the leader in each term.
+    /// The leader of each term, as an index into `Cluster::servers`.
     leaders: BTreeMap<Term, usize>,
     /// The candidate that got each vote, keyed by (voter, term). A vote stays in this map even if the voter later loses
     /// its disk.
@@ -37,7 +37,7 @@ pub struct Invariants {
     committed: BTreeMap<Index, CommittedEntry>,
     /// The state machine's contents at each applied index, as first seen on any server.
     states_by_index: BTreeMap<Index, Vec<String>>,
-    /// The committed configurations.
+    /// The committed membership configurations, keyed by log index.
     pub configurations: BTreeMap<Index, Voters>,
     /// For each read, the highest index that any server had reported as committed before the read started.
     min_read_indices: BTreeMap<ReadId, Index>,
@@ -62,7 +62,7 @@ impl Invariants {
         let Some(raft) = &server.raft else { return };
         // Skip the next two checks if this server is the only voter. Such a server elects itself and commits entries on
         // its own. If it crashes before persisting them, the same term may later have another leader and other entries.
-        // That is safe, because the server has not sent any message yet.
+        // This is safe, because the server had not yet told any other server about the lost term or entries.
         if !(raft.is_member() && raft.voters().len() == 1) {
             self.check_election_safety(raft, i);
             self.check_log_matching(raft);

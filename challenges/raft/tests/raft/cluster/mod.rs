@@ -7,7 +7,7 @@
 //! A cluster may use the *admission* protocol. Under this protocol, a server that starts with an empty disk cannot vote
 //! until it has been *admitted*, because it might have forgotten earlier votes and entries.
 //!
-//! Methods identify a server by its index `i`. Indices start at 0 but names start at `n1`.
+//! Methods identify a server by its index `i`. Server 0 is named `n1`, server 1 is named `n2`, and so on.
 
 mod describe;
 mod invariants;
@@ -54,7 +54,7 @@ pub struct Server {
     pub disk: Vec<Record<Op>>,
     /// The output whose records are being written to disk, or `None` if no write is in progress.
     pub pending_output: Option<Output<Op>>,
-    /// The server's side of the admission protocol, or `None` if the cluster does not use that protocol.
+    /// This server's instance of the admission protocol, or `None` if the cluster does not use that protocol.
     pub admission: Option<Admission<Raft<Op>>>,
     /// The admission state on the server's disk.
     admission_state: Option<AdmissionState>,
@@ -91,7 +91,7 @@ impl Server {
         matches!(status, Some(Status::Member { .. }))
     }
 
-    /// Returns whether the server is admitted and has recovered all entries that it may have lost with an earlier disk.
+    /// Returns whether the server is admitted and has recovered from any disk loss.
     pub fn is_repaired(&self) -> bool {
         let status = self
             .admission_state
@@ -99,8 +99,8 @@ impl Server {
             .map(|admission_state| &admission_state.status);
         let log = self.persistent_state().log;
         let (term, index) = (log.last_term(), log.last_index());
-        // A log that reaches `floor.log` contains every committed entry that the server may have acknowledged before it
-        // lost its disk.
+        // `floor.log` is a log position that was fixed when the server was admitted. Once the server's log reaches that
+        // position, the server has regained every committed entry that it may have lost.
         matches!(status, Some(Status::Member { floor, .. }) if floor.log <= LogEnd { term, index })
     }
 
@@ -248,8 +248,8 @@ impl Cluster {
         }
     }
 
-    /// Sends the messages that a server may send while its disk write is still in progress. Returns the number of
-    /// messages.
+    /// Lets a server send messages during a disk write. Only messages that need not wait for the write are sent.
+    /// Returns the number of messages.
     pub fn send_during_write(&mut self, i: usize) -> usize {
         let server = &mut self.servers[i];
         let Some(raft) = &mut server.raft else {
@@ -307,7 +307,7 @@ impl Cluster {
         output
     }
 
-    /// Delivers a message, if its receiver is running.
+    /// Delivers a message, or drops it if its receiver is down.
     pub fn deliver(&mut self, message: InFlightMessage) {
         let from = self.names[message.from].clone();
         let server = &mut self.servers[message.to];
@@ -354,7 +354,6 @@ fn without_notes(messages: Vec<(NodeId, Packet<Op>)>) -> Vec<Outbound<Packet<Op>
     messages.into_iter().map(to_outbound).collect()
 }
 
-/// Serializes the state of a server.
 fn serialize_state(state: &[String]) -> String {
     serde_json::to_string(state).expect("strings can be serialized")
 }

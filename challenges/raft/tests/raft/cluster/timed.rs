@@ -10,8 +10,8 @@ const TICK_MS: u64 = 10;
 
 /// A cluster that checks Raft's invariants after every tick.
 ///
-/// The servers can recover from a lost disk, because they use the *admission protocol*. That protocol decides when a
-/// server with an empty disk is *admitted*, which means that it may vote and acknowledge entries.
+/// A server that has lost its disk may not vote or acknowledge entries until it is *admitted* to the cluster again.
+/// `with_admission` enables the protocol that admits such servers.
 pub struct TimedCluster {
     pub cluster: Cluster,
     invariants: Invariants,

@@ -10,22 +10,22 @@ use tokio::sync::oneshot::error::TryRecvError;
 use super::cluster::SimulatedCluster;
 use super::faults::FaultRates;
 
-/// Each time a journal changes, it is compared with the entries that are known to be committed. The comparison covers
-/// only this many of the most recent entries.
+/// How many of a journal's most recent committed entries are compared with the expected entries. The comparison is
+/// repeated each time the journal changes.
 const RECHECKED_ENTRIES: usize = 50;
 
 /// How long the cluster runs without faults before all brokers must agree.
 const FAULT_FREE_PERIOD_MS: u64 = 10_000;
 
 impl SimulatedCluster {
-    /// Asserts that all brokers commit the same entries in the same order, and that no offset is
-    /// acknowledged for two messages.
+    /// Asserts that all brokers commit the same entries in the same order, and that no two acknowledged messages of a
+    /// key have the same offset.
     pub fn check_invariants(&mut self) {
         for (node, broker) in self.brokers.iter().enumerate() {
             let Some(broker) = broker else { continue };
             for (shard_index, shard) in broker.shards.iter().enumerate() {
                 let lengths = (shard.journal.len(), shard.journal.committed_len());
-                // Skip the journal if its lengths have not changed since the last check.
+                // Skip the journal if its length and its committed length are the same as at the last check.
                 if std::mem::replace(&mut self.checked_lengths[node][shard_index], lengths)
                     == lengths
                 {

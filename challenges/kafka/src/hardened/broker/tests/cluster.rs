@@ -1,11 +1,12 @@
-//! Simulates brokers, their network and their lin-kv calls, in steps of one millisecond.
+//! Simulates a cluster of brokers, together with the network and the lin-kv service. Time advances in steps of one
+//! millisecond.
 //!
 //! A *shard* is a group of keys. Each shard has a *journal* (a replicated log of entries). It also has a *leadership
 //! record*, which is stored in lin-kv and names the shard's leader and in-sync replicas. Brokers send each other
 //! *batches*, which carry journal entries.
 //!
 //! In a *join*, a node becomes an in-sync replica. The leader *announces* a join by setting the `joining` flag in its
-//! batches. A batch is *overtaken* if it was sent before such an announcement but arrives after the announcement.
+//! batches. A batch is *overtaken* if the leader sends it before an announcement, but the announcement arrives first.
 
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
@@ -26,13 +27,13 @@ use crate::hardened::wire::{AppendEntries, Batch};
 /// A call to lin-kv that performs a compare-and-set on a leadership record. The call may take effect after its caller
 /// has been killed.
 pub struct LinKvCall {
-    /// The calling node and its incarnation number.
+    /// The calling node and its incarnation number, which increases with each restart.
     caller: Member,
     pub proposal: Proposal,
     /// The time of the call's next event: first its execution, then the arrival of its reply.
     next_event_at: Instant,
-    /// `None` until the call has been executed. `Some(Some(record))` holds the record that lin-kv stored after the
-    /// call, and `Some(None)` is an error reply.
+    /// `None` until the call has been executed. After that, it is `Some(Some(record))` if the reply contains the
+    /// resulting leadership record, or `Some(None)` if the reply is an error.
     reply: Option<Option<Leadership>>,
 }
 
@@ -52,7 +53,8 @@ pub struct EventCounts {
     pub record_changes: u64,
     /// The number of record changes that added an in-sync replica.
     pub joins: u64,
-    /// The number of overtaken batches. See `count_overtaken_batch` for the exact conditions.
+    /// The number of overtaken batches. A batch counts only if its receiver already has uncommitted entries beyond the
+    /// batch's end.
     pub overtaken_by_join: u64,
 }
 
@@ -74,7 +76,7 @@ pub struct SimulatedCluster {
     pub brokers: Vec<Option<Broker>>,
     /// How many times each node has started.
     pub incarnations: Vec<u64>,
-    /// The time at which each node restarts, if it is down.
+    /// The restart time of each node. It matters only while the node is down.
     pub restart_at: Vec<Instant>,
     /// The planned kills, as `(time, node)` pairs.
     pub scheduled_kills: Vec<(Instant, usize)>,
@@ -86,8 +88,8 @@ pub struct SimulatedCluster {
     pub lin_kv_calls: Vec<LinKvCall>,
     /// For each shard, all entries that any broker ever committed.
     pub committed_entries: Vec<Vec<Entry>>,
-    /// The lengths of each journal at the last invariant check, as `(all entries, committed entries)`. The outer index
-    /// is the node, and the inner index is the shard.
+    /// Each journal's `(total length, committed length)` at the last invariant check, indexed by node and then by
+    /// shard.
     pub checked_lengths: Vec<Vec<(usize, usize)>>,
     /// The clients' unanswered `send` requests, as `(key, message, channel that receives the offset)`.
     pub pending_sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
@@ -134,8 +136,8 @@ impl SimulatedCluster {
         }
     }
 
-    /// Advances time by one millisecond. For each node, `send_probability` is the probability that a client sends it a
-    /// message in this step.
+    /// Advances time by one millisecond. In this step, each node receives a `send` request from a client with
+    /// probability `send_probability`.
     pub fn step(&mut self, send_probability: f64) {
         self.now += Duration::from_millis(1);
         self.inject_faults();
@@ -221,8 +223,9 @@ impl SimulatedCluster {
         }
     }
 
-    /// Increments `overtaken_by_join` if a batch was overtaken and the receiver has uncommitted entries beyond the end
-    /// of the batch. If the batch announces a join, this method only records the announcement.
+    /// If the batch announces a join, records the announcement. Otherwise, increments `overtaken_by_join` if the batch
+    /// was overtaken and the receiver has uncommitted entries beyond the batch's end. `append` is the part of the batch
+    /// that concerns `shard`.
     fn count_overtaken_batch(&mut self, to: usize, shard: usize, append: &AppendEntries) {
         let receiver = self.member(to);
         let end = append.end_position();

@@ -16,9 +16,10 @@ pub struct FaultRates {
     pub loss: f64,
     /// Fraction of messages that are delivered twice.
     pub duplication: f64,
-    /// The maximum delay of a message that is not late (see `late`).
+    /// The maximum delay of an ordinary message.
     pub max_delay_ms: u64,
-    /// Fraction of messages that are *late*: their maximum delay is [`MAX_LATENESS_MS`] instead of `max_delay_ms`.
+    /// Fraction of messages that are *late*. A late message is delayed by up to [`MAX_LATENESS_MS`] instead of
+    /// `max_delay_ms`.
     pub late: f64,
     /// Probability per millisecond that one link is cut or one node is isolated.
     pub cuts: f64,
@@ -26,7 +27,7 @@ pub struct FaultRates {
     pub heals: f64,
     /// Probability per millisecond that a node is killed.
     pub kills: f64,
-    /// Probability that a shard's leader is killed just after a node has joined the shard's in-sync replicas.
+    /// When a follower joins the in-sync replicas, the probability that the leader is killed right afterward.
     pub leader_kills: f64,
     /// Fraction of lin-kv calls that take effect but return an error.
     pub lin_kv_errors: f64,
@@ -72,8 +73,9 @@ impl SimulatedCluster {
     /// Called after a new follower has joined the in-sync replicas. `previous_record` lists the leader and the in-sync
     /// replicas from before the join.
     ///
-    /// With probability `leader_kills`, schedules a kill of the leader, and isolates each of the old followers with
-    /// probability 0.5. This provokes the worst case, in which the new follower has to take over.
+    /// With probability `rates.leader_kills`, this method provokes the worst case, in which the new follower has to
+    /// take over as leader. It schedules a kill of the current leader, and isolates a random subset of the old
+    /// followers.
     pub fn maybe_schedule_leader_kill(&mut self, previous_record: &Leadership) {
         if !self.rng.random_bool(self.rates.leader_kills) {
             return;
@@ -123,7 +125,7 @@ impl SimulatedCluster {
     }
 
     /// Returns whether every shard (group of keys) has a running in-sync replica other than `node`. DESIGN.md
-    /// guarantees that a kill loses no data, but only under this condition.
+    /// guarantees that no data is lost as long as such a replica survives.
     fn is_safe_to_kill(&self, node: usize) -> bool {
         let has_survivor = |leadership: &Leadership| {
             leadership.in_sync.iter().any(|member| {

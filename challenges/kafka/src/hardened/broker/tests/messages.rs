@@ -1,10 +1,11 @@
 //! Tests that a broker ignores stale messages, and that it sends urgent messages immediately.
 //!
-//! A message between brokers is called a *batch*. The argument of `empty_batch` is the sender's *incarnation* number,
-//! which increases on every restart.
+//! A message between brokers is called a *batch*. Each batch carries its sender's *incarnation* number, which increases
+//! on every restart. For example, `empty_batch(2)` creates a batch from incarnation 2.
 //!
-//! The tests use a cluster of three nodes and shard 0 (a shard is a group of keys). The shard's *leadership record*
-//! names its leader, which is initially `n0`. Each change of leader starts a new *epoch*, and the first epoch is 0.
+//! The tests use a three-node cluster. Keys are grouped into *shards*, and the tests use only shard 0. The shard's
+//! *leadership record* names its leader, which is initially `n0`. Each change of leader starts a new *epoch*, and the
+//! first epoch is 0.
 
 use tokio::time::Instant;
 
@@ -68,8 +69,8 @@ fn entry_count(batch: &Batch) -> usize {
         .sum()
 }
 
-/// Starts `node` as a follower, and makes it forward a client request to the leader `n0`. Then informs `node` that `n1`
-/// is the new leader. The request is still pending at that point.
+/// Starts `node` as a follower, and makes it forward a client request to the leader, `n0`. While that request is still
+/// pending, `node` learns that `n1` is the new leader.
 fn broker_after_leader_change(node: usize) -> SingleBroker {
     let mut keys = (0..).map(|key: u32| key.to_string());
     let key = keys.find(|key| placement::shard_of(key, 3) == 0);

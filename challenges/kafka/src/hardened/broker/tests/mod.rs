@@ -1,9 +1,9 @@
 //! Randomized tests of brokers. The tests call the brokers directly, without an async runtime.
 //!
 //! The simulated network loses, duplicates, delays and reorders messages far more often than a real network does. This
-//! affects both the messages between brokers and the replies from lin-kv. Nodes are also partitioned and killed. Module
-//! [`cluster`] simulates the brokers and their network, module [`faults`] injects the faults, and module [`checks`]
-//! asserts the invariants.
+//! affects both the messages between brokers and the replies from Maelstrom's `lin-kv` service. Nodes are also
+//! partitioned and killed. Module [`cluster`] simulates the brokers and their network, module [`faults`] injects the
+//! faults, and module [`checks`] asserts the invariants.
 //!
 //! Modules [`messages`], [`proposals`], [`recovery`] and [`takeover`] contain unit tests of a single broker.
 
@@ -19,8 +19,9 @@ mod takeover;
 use cluster::{EventCounts, SimulatedCluster};
 use faults::FaultRates;
 
-/// The default fault rates. `cuts`, `heals` and `kills` are probabilities per millisecond. `leader_kills` is the
-/// probability that the leader is killed just after a node has joined the in-sync replicas.
+/// The default fault rates. `cuts` (network partitions), `heals` and `kills` are probabilities per millisecond. `late`
+/// is the fraction of messages whose delay may exceed `max_delay_ms`. `leader_kills` is the probability that the leader
+/// is killed just after a node has joined the in-sync replicas.
 const FAULTS: FaultRates = FaultRates {
     loss: 0.1,
     duplication: 0.2,
@@ -33,9 +34,10 @@ const FAULTS: FaultRates = FaultRates {
     lin_kv_errors: 0.05,
 };
 
-/// Fault rates under which nodes often rejoin the in-sync replicas, and many messages are late. A join can then
-/// *overtake* a batch of entries. That is, the leader sends a batch before the join begins, and the follower receives
-/// that batch after a newer one that announces the join.
+/// Fault rates that cause many late messages and many *joins*. In a join, a node is added to the in-sync replicas.
+///
+/// The leader sends log entries to its followers in batches, and a batch can also announce a join. The join *overtakes*
+/// an older batch if a follower receives the announcement before that older batch.
 const JOIN_FAULTS: FaultRates = FaultRates {
     loss: 0.2,
     late: 0.1,
@@ -98,8 +100,8 @@ fn three_replicas_on_five_nodes_agree_under_random_faults() {
     assert_replicas_agree(5, 3, FAULTS, 0.01);
 }
 
-/// With random faults, a join rarely overtakes a batch at a moment when it could do harm. The tests in
-/// `shard/follower.rs` therefore also set up this case deliberately.
+/// An overtaken batch can do harm only with very specific timing, which random faults rarely produce. The tests in
+/// `shard/follower.rs` therefore set up that timing deliberately.
 #[test]
 fn three_replicas_agree_when_joins_overtake_batches() {
     assert_replicas_agree(3, 3, JOIN_FAULTS, 0.05);

@@ -32,8 +32,8 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
 /// Creates the broker for `n2` in a three-node cluster. Shard 0 is led by `n0` and replicated to `n1`, so `n2` is not
 /// an in-sync replica.
 ///
-/// If the leader stays silent, `n2` makes a proposal in which `to` equals `from`. Such a proposal changes nothing, but
-/// its reply contains the current record.
+/// If the leader stays silent, `n2` reads the current leadership record by making a no-op proposal, in which `to`
+/// equals `from`.
 fn out_of_sync_broker(now: Instant) -> Broker {
     let settings = Settings {
         replicas: 2,

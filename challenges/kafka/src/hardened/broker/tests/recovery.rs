@@ -1,7 +1,8 @@
 //! Tests that a cluster recovers from faults by itself, even if clients send no more requests.
 //!
-//! A *batch* is a message from one broker to another. A shard's *leadership record* names its leader and its in-sync
-//! replicas.
+//! A *batch* is a message from one broker to another. `empty_batch(n)` creates a batch from a broker in its `n`th
+//! *incarnation* (the incarnation number grows with every restart). A shard's *leadership record* names its leader and
+//! its in-sync replicas.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -66,8 +67,8 @@ fn offset_is_relayed_by_next_heartbeat_but_not_sent_back() {
     }
 }
 
-/// `n0` learns from lin-kv that `n1` is the new leader. `n1` then restarts and loses its data. Only `n2` is in sync and
-/// can take over, so `n0` must send the new leadership record to `n2`.
+/// `n0` learns from lin-kv that `n1` is the new leader. `n1` then restarts and loses its data. Now `n2` is the only
+/// in-sync replica, so only `n2` can take over. `n0` must therefore send the new leadership record to `n2`.
 #[test]
 fn leadership_record_is_sent_to_in_sync_replica_when_leader_restarts() {
     let mut n0 = SingleBroker::start(0, 3);
@@ -88,11 +89,13 @@ fn leadership_record_is_sent_to_in_sync_replica_when_leader_restarts() {
     );
 }
 
-/// After a partition of 30 s, `n2` sends a single acknowledgement. It covers all messages in one case, and only the
-/// first message in the other. The long wait must not inflate the estimated round-trip time. If `n2` then falls silent,
-/// `n0` must consider it dead within 1.3 s.
+/// After a partition of 30 s, `n2` sends a single acknowledgement. This long delay must not inflate `n0`'s estimate of
+/// the round-trip time, because the failure timeout depends on that estimate. If `n2` falls silent again, `n0` must
+/// consider it dead within 1.3 s.
 #[test]
 fn long_partition_does_not_delay_the_next_failover() {
+    // `received` is the highest message number that `n2` acknowledges. Test an acknowledgement of all messages, and an
+    // acknowledgement of only the first message.
     for received in [u64::MAX, 1] {
         let mut n0 = SingleBroker::start(0, 3);
         n0.batches_sent_within(30_000, 2);

@@ -1,4 +1,5 @@
-//! A test fixture with one real broker. Each test plays the part of the broker's peers.
+//! A test fixture with one real broker. Each test plays the part of the broker's peers. A *batch* is a message between
+//! two brokers.
 //!
 //! Keys are grouped into *shards*. The tests use shard 0, whose initial leader is `n0`. A shard's *leadership record*
 //! names its leader and its in-sync replicas. A node's *incarnation* is a number that increases on every restart.
@@ -77,7 +78,7 @@ impl SingleBroker {
             self.broker.handle_timers(self.now);
             self.broker.take_due_batches(self.now);
             for &node in responsive_nodes {
-                // Acknowledgements are cumulative, so the highest message number acknowledges everything.
+                // Acknowledgements are cumulative, so `u64::MAX` acknowledges all of the broker's messages.
                 let received = u64::MAX;
                 self.receive(
                     node,

@@ -1,9 +1,12 @@
 //! These tests check when a broker proposes a new leadership record, and what it proposes. The record names the leader
 //! and the in-sync replicas. Initially, `n0` is the leader, and `n0`, `n1` and `n2` are in sync.
 //!
-//! `SingleBroker::start(1, 3)` starts the broker `n1` of a three-node cluster. `run_until_proposal(1000, &[2])` runs
-//! the broker for up to 1000 ms, during which only `n2` replies to it. Nodes that do not reply are *silent*.
-//! `member(1)` is the identity of `n1` in a record.
+//! Two examples show how to read the tests. `SingleBroker::start(1, 3)` starts only the broker `n1` of a three-node
+//! cluster. `run_until_proposal(1000, &[2])` runs that broker for up to 1000 ms, during which only `n2` replies to it.
+//! Nodes that do not reply are *silent*.
+//!
+//! A record identifies a node by its index and its *incarnation*, a number that starts at 1 and increases on every
+//! restart. `first_incarnation_of(1)` therefore means `n1` before any restart.
 
 use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
 
@@ -41,7 +44,8 @@ fn isolated_follower_does_not_take_over() {
 #[test]
 fn takeovers_after_leader_restart_are_staggered() {
     let [mut n1, mut n2] = [1, 2].map(|node| SingleBroker::start(node, 3));
-    // Both followers receive a message from `n0` with incarnation number 2, which shows that `n0` has restarted.
+    // Both followers receive a batch of messages from `n0`. The batch carries incarnation 2, which shows that `n0` has
+    // restarted.
     n1.receive(0, empty_batch(2));
     n2.receive(0, empty_batch(2));
     let proposed_leader = |node: &mut SingleBroker, duration_ms| {
@@ -53,8 +57,8 @@ fn takeovers_after_leader_restart_are_staggered() {
     assert_eq!(proposed_leader(&mut n2, 60), Some(first_incarnation_of(2)));
 }
 
-/// `n1` takes over while `n0` and `n2` are silent. The two silent nodes must stay in the in-sync set. Without them,
-/// `n1` would hold the only replica of the committed entries.
+/// `n1` takes over while `n0` and `n2` are silent. `n3` replies, but is not in sync. The two silent nodes must
+/// therefore stay in the in-sync set. Otherwise `n1` would hold the only replica of the committed entries.
 #[test]
 fn takeover_keeps_silent_replicas_if_too_few_others_remain() {
     let record = SingleBroker::start(1, 4)
@@ -63,9 +67,9 @@ fn takeover_keeps_silent_replicas_if_too_few_others_remain() {
     assert_eq!(record.in_sync, [1, 0, 2].map(first_incarnation_of));
 }
 
-/// `n0` reaches only `n1`, so it is in a minority. It waits 4 s before it removes silent replicas, which gives the
-/// other three nodes time to take over. Without the wait, the minority would keep the leadership, and the majority
-/// could not accept `send` requests.
+/// In a five-node cluster, `n0` reaches only `n1`, so the two form a minority. `n0` waits 4 s before it removes silent
+/// replicas from the in-sync set. This gives the other three nodes time to take over. Without the wait, the minority
+/// would keep the leadership, and the majority could not accept `send` requests.
 #[test]
 fn minority_waits_for_the_majority_to_act_first() {
     let mut n0 = SingleBroker::start(0, 5);
@@ -85,7 +89,7 @@ fn leader_removes_a_silent_follower() {
 }
 
 /// The leader loses contact with `n1`, and 450 ms later with `n2`. For a moment, `n1` therefore appears dead while `n2`
-/// still appears alive. The leader must not react by removing `n1`.
+/// still appears alive. In fact the leader itself is isolated, so it must not remove `n1`.
 #[test]
 fn isolated_leader_does_not_remove_followers() {
     let mut n0 = SingleBroker::start(0, 3);
