@@ -11,8 +11,8 @@ fn main() {
     );
 }
 
-/// Returns the abbreviated commit hash in parentheses, or `None` outside a Git checkout. Debug builds also get `None`,
-/// because embedding the hash would force a rebuild after every commit.
+/// Returns the short commit hash, formatted as ` (HASH)`. Returns `None` outside a Git checkout. Also returns `None` in
+/// debug builds, because embedding the hash would force a rebuild after every commit.
 fn commit_suffix() -> Option<String> {
     if std::env::var("PROFILE").as_deref() != Ok("release") {
         return None;

@@ -1,5 +1,5 @@
-//! A node that misbehaves on purpose, to show how the test harness Eddy reacts. The first command-line argument selects
-//! the misbehavior.
+//! A node that misbehaves on purpose, to show how Eddy (the test harness) reacts. The first command-line argument
+//! selects the misbehavior.
 //!
 //! ```sh
 //! cargo build -p eddy --examples
@@ -14,7 +14,8 @@ use std::io::{BufRead, Write};
 
 use serde_json::{Value, json};
 
-/// The valid arguments, as listed in the error message. The argument `nothing` makes the node behave correctly.
+/// The list of valid arguments, which is printed if the argument is unknown. The argument `nothing` makes the node
+/// behave correctly.
 const MISBEHAVIORS: &str = "\
     nothing, exit (after five requests), garbage (a line that is not a message before every fifth \
     answer), stranger (a message to an unknown node before every fifth answer), extra (an extra field in \

@@ -47,8 +47,8 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
 
 /// Returns the exit code of `eddy test -w WORKLOAD`, which imitates Maelstrom.
 ///
-/// The code is normally Maelstrom's exit code for the worst verdict among the runs. If a run aborted, the code is
-/// [`EXIT_CRASH`] instead, but an invalid verdict still takes precedence.
+/// The code is normally Maelstrom's exit code for the worst verdict among the runs. If a run aborted and no run was
+/// invalid, the code is [`EXIT_CRASH`] instead.
 pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
     let runs = &result.runs;
     let worst_verdict = runs

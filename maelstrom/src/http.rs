@@ -44,16 +44,16 @@ pub(crate) const HTML: &str = "text/html; charset=utf-8";
 /// The maximum size of a request body, in bytes.
 const BODY_BYTES_MAX: usize = 1 << 20;
 
-/// The maximum number of open connections. Further connections wait until one closes.
+/// The upper bound for `connection_limit`.
 const CONNECTIONS_MAX: u64 = 256;
 
-/// The retry interval when the server cannot accept a connection.
+/// How long the server waits before it tries again to accept a connection.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The request handler of a server.
 pub(crate) trait Site: Send + Sync + 'static {
-    /// Decides whether to accept a request, based on its method, URL and headers. Returns the path that the server then
-    /// passes to `answer`.
+    /// Decides whether to accept a request, based on its method, URL and headers. If the request is accepted, returns
+    /// the `path` argument for `answer`.
     ///
     /// # Errors
     ///
@@ -172,7 +172,8 @@ impl Server {
     pub fn run(&self, site: impl Site) {
         let site = Arc::new(site);
         for connection in self.0.incoming() {
-            // `accept` fails if no file descriptor is free. Retry, since the kernel keeps the connection queued.
+            // Accepting a connection fails if no file descriptor is free. Retry, since the kernel keeps the connection
+            // queued.
             let Ok(connection) = connection else {
                 thread::sleep(RETRY_INTERVAL);
                 continue;
@@ -189,8 +190,8 @@ impl Server {
     }
 }
 
-/// Returns the maximum number of open connections. Connections may use at most half of the process's file descriptors,
-/// because request handlers need descriptors too.
+/// Returns the maximum number of open connections. At this limit, new clients wait until a connection closes.
+/// Connections may use at most half of the process's file descriptors, because request handlers need descriptors too.
 fn connection_limit() -> u64 {
     let file_limit = getrlimit(Resource::Nofile).current;
     file_limit.map_or(CONNECTIONS_MAX, |file_limit| {
@@ -207,7 +208,7 @@ fn serve(connection: TcpStream, site: &impl Site) -> io::Result<()> {
         .half_close(true)
         .title_case_headers(true)
         .serve_connection(&socket, service);
-    // Ignore any error, and close the socket normally. The client may still need to read the last response.
+    // Ignore any error here, and close the socket gracefully. The client may still need to read the last response.
     let _ = socket.drive(pin!(connection));
     socket.close()
 }

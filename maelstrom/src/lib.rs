@@ -4,15 +4,15 @@
 //! # Test a node
 //!
 //! [`Test`] runs a workload against a program in any language, or against a [`glomers::Node`] in virtual time. `Test`
-//! is re-exported from the [`eddy_bench`] crate, which is all that you need to test a node. That crate's documentation
-//! begins with a complete example.
+//! is re-exported from the [`eddy_bench`] crate. If you only want to test a node, that crate is all you need. Its
+//! documentation begins with a complete example.
 //!
 //! # Extend Eddy
 //!
 //! The [`Workbench`] type represents the whole `eddy` program. Use it to build a version of the program that includes
 //! your own workloads and faults. The guide `docs/your-own-workload.md` shows how.
 //!
-//! | to add | implement or use |
+//! | what you want to add | what to implement or use |
 //! |---|---|
 //! | a workload, with its operations, client and checker | [`workload::Workload`] |
 //! | a schedule of operations | [`generator::Generator`] and its combinators |
@@ -29,8 +29,8 @@
 
 #![deny(clippy::print_stderr)]
 
-/// Embeds files in the program, as an array of (name, content) pairs. Each directory is relative to the source file
-/// that calls the macro.
+/// Embeds files in the program, as an array of (name, content) pairs. The input lists directories, each followed by
+/// file names. A directory's path is relative to the source file that calls the macro.
 ///
 /// For example, `"assets/player": "clock.js" "keys.js";` embeds two files from the directory `assets/player`.
 macro_rules! files {

@@ -1,4 +1,6 @@
 //! Renders tables as text, Markdown, CSV or HTML.
+//!
+//! A row may be followed by *notes*, which are indented lines of text that span all columns.
 
 use std::ops::Range;
 
@@ -7,7 +9,6 @@ use maud::{Markup, Render, html};
 /// The maximum width of a table line or a note, in characters.
 pub const LINE_WIDTH: usize = 100;
 
-/// The indentation of a note below a row.
 const NOTE_INDENT: &str = "    ";
 
 /// A table with a header row. The text in a cell may have several lines.
@@ -31,7 +32,7 @@ impl<Cell> Table<Cell> {
         }
     }
 
-    /// Marks the columns that hold numbers.
+    /// Declares which columns hold numbers. These columns are right-aligned.
     pub fn with_numeric_columns(self, numeric_columns: Range<usize>) -> Table<Cell> {
         Table {
             numeric_columns,
@@ -48,7 +49,7 @@ impl<Cell> Table<Cell> {
 impl<Cell: Render> Table<Cell> {
     /// Returns the table as HTML. The first cell of each row becomes a row header (`<th>`).
     pub fn to_html(&self) -> Markup {
-        // The style sheet right-aligns cells that have the CSS class `n`, which stands for "number".
+        // The CSS class `n` stands for "number". The style sheet right-aligns cells of this class.
         let class = |column: usize| self.numeric_columns.contains(&column).then_some("n");
         html! {
             div.scroll { table {

@@ -1,8 +1,8 @@
 //! A harness for testing distributed systems from Rust. It sends requests to the nodes, injects faults, and checks the
 //! history that the clients observed.
 //!
-//! The following is a complete test of a node built on [`glomers`]. For each of ten seeds, it simulates three nodes
-//! under partitions for ten seconds of virtual time:
+//! The following is a complete test of a node built on [`glomers`]. It runs with ten seeds. Each run simulates three
+//! nodes for ten seconds of virtual time, and injects network partitions:
 //!
 //! ```
 //! use eddy_bench::nemesis::{Fault, Partition};
@@ -39,7 +39,7 @@
 //!         .nodes(3, |_: &Context| Echo)
 //!         .nemesis(Partition::any().every(secs(3)))
 //!         .run()
-//!         .expect("the options fit together")
+//!         .expect("the test options are valid")
 //!         .assert_valid();
 //! });
 //! ```
@@ -56,8 +56,8 @@
 //! | read a run's verdict, history and metrics | [`simulation::Run`] |
 //! | let each seed choose the cluster, the load and the faults | [`simulation::Swarm`] |
 //! | try every order of events in a small cluster | [`simulation::explore`] |
-//! | choose a workload, or write one | [`workload`], with [`generator`] and [`check`] |
-//! | choose a fault, or write one | [`nemesis`], with [`net`] |
+//! | choose a workload, or write one | [`workload`], [`generator`] and [`check`] |
+//! | choose a fault, or write one | [`nemesis`] and [`net`] |
 //!
 //! The `eddy` crate adds a command-line interface and HTML reports. It also re-exports this crate's modules under the
 //! same names. To test a node, you need only this crate.

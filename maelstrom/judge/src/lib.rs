@@ -1,15 +1,15 @@
 //! Checkers that turn a history of concurrent operations into a verdict.
 //!
 //! A [`history`] records the requests and responses of clients. The checkers in [`check`] decide whether a correct
-//! system could have produced those responses. When a checker finds a violation, it reports the operations that prove
-//! it. The checkers need neither a network nor a clock, so a history can come from Maelstrom, from Jepsen, or from your
-//! own test.
+//! system could have produced those responses. When a checker finds a violation, it reports the relevant operations as
+//! proof. The checkers need neither a network nor a clock, so a history can come from Maelstrom, from Jepsen, or from
+//! your own test.
 //!
 //! # In a test
 //!
-//! First, describe the correct behavior of your object with a `step` function. Given a state and an operation, the
-//! function returns every possible next state. An empty list means that the operation's response is impossible. Then
-//! record the clients' operations and check them:
+//! Suppose that you are testing a concurrent object, such as a counter. First, write a `step` function that describes
+//! the object's correct behavior. Given a state and an operation, the function returns every possible next state. An
+//! empty list means that the operation's response is impossible. Then record the clients' operations and check them:
 //!
 //! ```
 //! use eddy_judge::check::object::{Model, Recorder};
@@ -41,8 +41,8 @@
 //! # Checking a history file
 //!
 //! [`history::read_file`] reads the EDN or JSON histories of Jepsen and other tools. [`check::models`] checks a history
-//! against a named model, such as `register`, `queue` or `list-append`. The command `eddy check` does the same. To get
-//! a checker's detailed results, call its function directly.
+//! against a named model, such as `register`, `queue` or `list-append`. The command `eddy check` does the same. For
+//! more detailed results, call the specific checker directly.
 //!
 //! The values in a history use the types in module [`edn`]. EDN is the data format of Maelstrom's files.
 

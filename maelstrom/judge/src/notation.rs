@@ -12,8 +12,8 @@ use crate::history::{History, Operation, read_edn};
 /// 1 invoke read nil :final? true
 /// ```
 ///
-/// `F` is the name of the operation, which Jepsen calls `:f`. An entry may have an explicit `:time` in nanoseconds. By
-/// default, the entries are 10 ms apart, starting at zero.
+/// `KIND` is Jepsen's `:type`, and `F` is Jepsen's `:f`, the name of the operation. An entry may have an explicit
+/// `:time` in nanoseconds. By default, the entries are 10 ms apart, starting at zero.
 pub fn history(text: &str) -> History {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     let maps: Vec<String> = lines

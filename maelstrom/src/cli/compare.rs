@@ -12,7 +12,7 @@ use crate::report::{Comparison, RunDirectory, find_runs};
 #[derive(Args)]
 pub(super) struct CompareOptions {
     /// The directories of two or more runs, such as store/latest. The first run is the baseline [default: the newest
-    /// run in ./store, compared with the previous run of its workload]
+    /// run in ./store, with the previous run of the same workload as the baseline]
     #[arg(value_name = "RUN")]
     runs: Vec<PathBuf>,
 
@@ -25,6 +25,7 @@ pub(super) struct CompareOptions {
     json: bool,
 }
 
+/// Runs `eddy compare`, and returns the exit code.
 pub(super) fn run(options: &CompareOptions) -> Result<u8> {
     if let [only_run] = &options.runs[..] {
         let only_run = only_run.display();

@@ -34,8 +34,8 @@ pub(super) fn print_man_page(mut command: Command) -> Result<u8> {
     }
     let mut page = String::from_utf8(page)?;
     for subcommand in command.get_subcommands() {
-        // `clap_mangen` refers to a separate page for each subcommand, such as `eddy-test(1)`. Remove those references,
-        // because the subcommands are sections of this page.
+        // `clap_mangen` assumes that each subcommand has its own page, but here the subcommands are sections of one
+        // page. So replace each reference such as `eddy-test(1)` with plain `eddy test`.
         let name = subcommand.get_name();
         let reference = format!("\neddy\\-{name}(1)\n");
         page = page.replace(&reference, &format!("\neddy {name}\n"));

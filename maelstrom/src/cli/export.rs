@@ -1,5 +1,5 @@
-//! `eddy export`: prints the history of a stored run, or the states that its nodes reported. The output formats are too
-//! verbose to be stored with every run.
+//! `eddy export`: prints the history of a stored run, or the states that its nodes reported. The output is generated on
+//! demand, because it is too large to store with every run.
 
 use std::path::PathBuf;
 
@@ -25,9 +25,9 @@ pub(super) struct ExportOptions {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum ExportKind {
-    /// Every operation in the history.jsonl format, plus its exact EDN under the key "edn"
+    /// The operations, formatted as in history.jsonl. An extra "edn" key holds each operation's exact EDN
     History,
-    /// Every state that a node reported, in full (version 1 of the states.jsonl format)
+    /// The states that the nodes reported, as full snapshots (version 1 of the states.jsonl format)
     States,
 }
 

@@ -37,8 +37,8 @@ pub(super) struct HarnessOptions {
 }
 
 impl HarnessOptions {
-    /// Returns the user's preferences for running the tests. Each `Bench` in `benches` selects a test harness: Eddy in
-    /// real time, Eddy in simulation, or Maelstrom. An empty list selects the default harness.
+    /// Returns the user's preferences for running the tests. `benches` lists the test harnesses to use (Eddy in real
+    /// time, Eddy in simulation, or Maelstrom). An empty list selects the default harness.
     pub fn run_preferences(&self, benches: impl IntoIterator<Item = Bench>) -> RunPreferences {
         RunPreferences {
             benches: benches.into_iter().collect(),
@@ -47,8 +47,8 @@ impl HarnessOptions {
         }
     }
 
-    /// Returns whether the user set `--jobs`, `--topology` or `--init-timeout`. These options matter only if tests are
-    /// run. They have no effect if `eddy rank` just shows stored results.
+    /// Returns whether the user set `--jobs`, `--topology` or `--init-timeout`. These options control how tests
+    /// execute, so they have no effect when `eddy rank` only shows stored results.
     pub fn has_execution_options(&self) -> bool {
         self.jobs.is_some() || self.topology.is_some() || self.init_timeout.is_some()
     }

@@ -1,6 +1,7 @@
 //! The commands `eddy workloads`, `eddy services` and `eddy anomalies`, which print reference documentation.
 //!
-//! Each command takes an optional name that selects a single topic, and returns the process's exit code.
+//! Each command takes the name of a topic as an optional argument. The `print_*` functions return the process's exit
+//! code.
 
 use anyhow::Result;
 
@@ -62,8 +63,8 @@ pub(super) fn print_workloads(name: Option<&str>, workloads: &Workloads) -> Resu
     Ok(0)
 }
 
-/// Returns a paragraph that refers the user to this workload's lesson and to the next challenge. Returns `None` if the
-/// workload is not an official challenge.
+/// Returns a paragraph that tells the user where to find this workload's solution and the next challenge. Returns
+/// `None` if the workload is not an official challenge.
 fn next_steps(workload: &str) -> Option<String> {
     let challenge_index = CHALLENGE_WORKLOADS
         .iter()

@@ -49,7 +49,7 @@ pub(super) struct LiveOptions {
     #[arg(short, long, value_name = "PORT", default_value_t = 0)]
     port: u16,
 
-    /// Resume this stored run at the time given by --at. Each node is restored by replaying the messages that it had
+    /// Resume this stored run at the time given by --at. To restore a node, Eddy replays the messages that the node had
     /// received by then. The run keeps its options, but --bin can name another program
     #[arg(long, value_name = "RUN", requires = "at", conflicts_with = "simulate")]
     from: Option<PathBuf>,
@@ -59,6 +59,7 @@ pub(super) struct LiveOptions {
     at: Option<Duration>,
 }
 
+/// Runs the command, and returns the exit code. `workbench` holds the available workloads and faults.
 pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
     let LiveOptions {
         args,
@@ -122,14 +123,15 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
 
 /// Prepares to resume a stored run at the time `at`. `from` is the run's directory.
 ///
-/// Returns the run's configuration and a pair. The pair holds the events that were recorded before `at`, and a shell
-/// command that resumes the run from the same point.
+/// Returns `(config, Some((prefix, command)))`. `prefix` holds the events that were recorded before `at`, and `command`
+/// is a shell command that resumes the run from the same point.
 fn resume_config(
     user_config: TestConfig,
     from: &Path,
     at: Duration,
 ) -> Result<(TestConfig, Option<(RecordedPrefix, String)>)> {
     let run = RunDirectory::open(from);
+    // Only Eddy's runs have a known seed. Maelstrom's runs do not.
     let record = run
         .record()?
         .filter(|record| record.known_seed().is_some())
@@ -160,7 +162,7 @@ fn resume_config(
 }
 
 /// Returns the canonical path of a run's directory, relative to the working directory if possible. Symbolic links are
-/// resolved, because the link `store/latest` will soon point to another run.
+/// resolved, because `store/latest` is a link that changes with every new run.
 fn resolve_run_path(run: &Path) -> Result<PathBuf> {
     let absolute = run.canonicalize()?;
     let working_directory = std::env::current_dir()?.canonicalize()?;
@@ -170,8 +172,8 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
         .unwrap_or(absolute))
 }
 
-/// Makes read committed the default consistency model for `txn-rw-register`, because challenge 6c requires that model.
-/// Maelstrom's default model is too strong for any totally available program.
+/// Makes read committed the default consistency model for `txn-rw-register`, because Fly.io's challenge 6c requires
+/// that model. No totally available program can satisfy Maelstrom's default model.
 fn with_default_consistency_model(mut config: TestConfig) -> TestConfig {
     if config.workload() == "txn-rw-register" {
         let models = config
@@ -219,11 +221,12 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         .mut_arg("bin", |bin| {
             bin.required(false).required_unless_present_any(["from", "words", "node_args"])
         })
+        // `words` holds the positional arguments.
         .mut_arg("words", |words| {
             words.value_name("SOLUTION").help("A built-in solution, and optionally a step of its lesson")
         })
-        // `mut_arg` moves its argument to the end of the argument list, and clap requires `node_args` to be last. This
-        // call only moves `node_args` back to the end.
+        // `mut_arg` moves its argument to the end of the argument list, and clap requires `node_args` to be last. The
+        // only purpose of this call is to move `node_args` back to the end.
         .mut_arg("node_args", |node_args| node_args)
         .mut_arg("workload", |workload| workload.help("The workload"))
 }

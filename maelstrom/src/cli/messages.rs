@@ -83,8 +83,8 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             Some(read_message_log(path)?),
         )
     } else {
-        // The history is needed only if Maelstrom executed the run, to interpret Maelstrom's record of the messages.
-        // Ignore a read error, because a run that aborted early has no history.
+        // A run may come from Maelstrom instead of Eddy. Only then does `read_messages` need the history. A run that
+        // aborted early has no history, so treat an unreadable history as empty.
         let run = RunDirectory::open(path);
         let history = run.is_maelstrom_run().then(|| run.history().ok()).flatten();
         (path, read_messages(path, &history.unwrap_or_default())?)
@@ -95,6 +95,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             path.join(MESSAGES_FILE).display()
         )));
     };
+    // `store/latest` is normally a symbolic link. Warn if it is a real directory, which may hold an older run.
     if let Some(warning) = stale_link_warning(&options.run) {
         eprint_line(format_args!("warning: {warning}"));
     }
@@ -123,8 +124,8 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
 }
 
 /// Returns the history index of an operation's invocation. `index` may be the index of either the invocation or the
-/// completion. Messages refer to operations by their invocation, but the explanation of an anomaly cites completions,
-/// so users may pass either index.
+/// completion. The message log identifies an operation by its invocation, but a user may copy a completion's index from
+/// an anomaly report.
 fn invocation_index(directory: &Path, index: usize) -> usize {
     // The history may be missing if the user passed only a `messages.jsonl` file.
     let history = RunDirectory::open(directory).history().unwrap_or_default();
@@ -158,8 +159,8 @@ impl MessagesOptions {
                 return None;
             }
             let row = rows.peek();
-            // A log line is printed before its `next_message`, which is the first message that was sent after the line
-            // was logged.
+            // `next_message` is the ID of the first message that was sent after the line was logged. Print the line
+            // before that message.
             let line = log
                 .peek()
                 .filter(|line| row.is_none_or(|row| line.next_message <= row.id));
@@ -177,8 +178,8 @@ impl MessagesOptions {
     }
 
     /// Returns warnings about filters that match nothing. Each `--node`, `--type` or `--fate` value that matches no
-    /// message gets its own warning, since it is probably a typo. If only the combination of the filters matches
-    /// nothing, there is a single warning.
+    /// message gets its own warning, since it is probably a typo. If the filters match messages separately but not in
+    /// combination, the result is a single warning.
     fn unmatched_filter_warnings(&self, table: &MessageTable) -> Vec<String> {
         let fates: BTreeSet<&str> = table.rows.iter().flat_map(matching_fates).collect();
         let filters = [

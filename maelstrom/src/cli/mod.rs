@@ -76,9 +76,9 @@ enum Command {
     Live(Box<live::LiveOptions>),
     /// Runs the official tests or your own suites, and checks their metrics against targets
     Suite(suite::SuiteOptions),
-    /// Runs challenges 1 to 6c on a directory of programs, and reports which are solved
+    /// Tests the programs in a directory on challenges 1 to 6c, and lists the solved challenges
     Scorecard(scorecard::ScorecardOptions),
-    /// Ranks your program against our lesson's solutions by messages and latency, with a chart
+    /// Ranks your program and our lesson's solutions by messages and latency, and draws a chart
     Rank(rank::RankOptions),
     /// Breaks down the messages of a stored run, and suggests what to improve next
     Traffic(traffic::TrafficOptions),
@@ -150,7 +150,7 @@ pub(crate) fn run(
         }
         Err(error) => print_help_or_error(&error),
     };
-    // An earlier write to standard output may have failed.
+    // A command keeps running if a write to standard output fails, so report any such failure now.
     match terminal::failure() {
         None => exit_code,
         Some(error) => {
@@ -164,6 +164,7 @@ pub(crate) fn run(
 
 /// Switches `eddy test` and `eddy analyze` to Maelstrom's output format. With `--json`, the output remains JSON.
 fn enable_maelstrom_output(command: &mut Command) {
+    // In verbose mode, these commands print all results as EDN, as Maelstrom does.
     match command {
         Command::Test(command) if !command.args.reporting.json => {
             command.args.reporting.verbose = true
@@ -177,8 +178,8 @@ fn enable_maelstrom_output(command: &mut Command) {
 /// Prints the requested help or the usage error.
 fn print_help_or_error(error: &clap::Error) -> ExitCode {
     if error.use_stderr() {
-        // The message quotes user input, which may contain control characters. Unlike clap's own output, `eprint_line`
-        // escapes them.
+        // The message quotes user input, which may contain control characters. `eprint_line` escapes these characters,
+        // whereas clap would print them unchanged.
         eprint_line(error.to_string().trim_end());
         return ExitCode::from(EXIT_USAGE);
     }
@@ -265,8 +266,8 @@ fn build_command(workbench: &Workbench) -> clap::Command {
     })
 }
 
-/// Returns the template for `eddy --help`. A custom template is needed because clap lists all commands under one
-/// heading.
+/// Returns the template for `eddy --help`. The template groups the commands under several headings, which clap cannot
+/// do by itself.
 fn help_template(cli: &clap::Command) -> String {
     let mut lines = Vec::new();
     for (heading, names) in COMMAND_GROUPS {
@@ -305,7 +306,7 @@ fn parse(
     match &mut cli.command {
         Command::Test(command) => {
             command.args.config.workload_options = workload_options;
-            // Remember the argument that directly follows `eddy test`.
+            // Save the argument that directly follows `eddy test`, because it may name a challenge, such as `3c`.
             command.first_argument = arguments.get(2).cloned().unwrap_or_default();
         }
         Command::Live(options) => options.args.config.workload_options = workload_options,
@@ -324,7 +325,7 @@ mod tests {
         build_command(&Workbench::new()).debug_assert();
     }
 
-    /// In `broadcast flood`, the first word names a solution, and the second names a step of its lesson.
+    /// In `broadcast flood`, `broadcast` names a challenge, and `flood` names one step of that challenge's lesson.
     #[test]
     fn live_accepts_a_solution_and_a_step() {
         for line in ["raft", "broadcast flood", "--port 1 broadcast flood"] {

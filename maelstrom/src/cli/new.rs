@@ -20,7 +20,7 @@ pub(super) struct NewOptions {
     #[arg(long, value_enum)]
     lang: Language,
 
-    /// For Rust: a Git URL or local clone that provides the glomers crate [default: Eddy's own repository]
+    /// For Rust: where to get the glomers crate, as a Git URL or a local clone [default: Eddy's own repository]
     #[arg(long, value_name = "WHERE")]
     glomers: Option<String>,
 
@@ -55,8 +55,9 @@ struct Starter {
 }
 
 impl Language {
-    /// Returns the starter for this language, or a message if the options are invalid.
+    /// Returns the starter for this language, or an error message if the options are invalid.
     fn starter(self, options: &NewOptions) -> Result<Starter, String> {
+        // `files!` embeds the named files from a directory, as an array of (name, contents) pairs.
         let (files, build_command): (&[(&str, &str)], _) = match self {
             Language::Rust => {
                 let source = Source::find(options.glomers.as_deref())?;
@@ -115,7 +116,8 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns instructions for the user: the commands that build the starter and test it on challenges 1 and 2.
+/// Returns instructions for the user: the commands that build the starter and test it on the first two challenges (echo
+/// and unique IDs).
 fn next_steps(directory: &Path, starter: &Starter) -> String {
     let mut text = format!("\nNext:\n  cd {}\n", directory.display());
     if let Some(command) = starter.build_command {

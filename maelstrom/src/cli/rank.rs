@@ -1,7 +1,7 @@
 //! `eddy rank`: compares the user's programs with this project's solutions and with Fly.io's performance limits.
 //!
-//! Each challenge has a lesson that develops a solution in *steps*, and each step is ranked as a separate program. Eddy
-//! ships with simulated results for all steps. These results are called the *reference results*.
+//! Each challenge has a lesson that presents a series of solutions, called *steps*. Each step is ranked as a separate
+//! program. Eddy ships with *reference results*, which were measured by running each step in simulation.
 
 use std::path::{Path, PathBuf};
 
@@ -35,7 +35,7 @@ Without --seeds, each program runs with the seeds of the shipped results.";
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RankOptions {
-    /// broadcast, g-counter, kafka or txn-rw-register, or the number of the challenge, such as 3d
+    /// A workload (broadcast, g-counter, kafka or txn-rw-register), or a challenge number such as 3d
     challenge: String,
 
     /// Your program; may be repeated
@@ -50,7 +50,7 @@ pub(super) struct RankOptions {
     #[command(flatten)]
     harness: HarnessOptions,
 
-    /// Run the steps of our lesson too, instead of using the simulated results that ship with Eddy
+    /// Run our lesson's solutions too, instead of using the simulated results that ship with Eddy
     #[arg(long)]
     measure: bool,
 
@@ -73,7 +73,7 @@ pub(super) struct RankOptions {
 
 pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     let suites = Reference::ranked_suites(&options.challenge).map_err(usage_error)?;
-    // Several suites can share one test, as 3d and 3e do. All of `suites` share the same test, so run only the first.
+    // There can be several suites, such as challenges 3d and 3e. They all run the same test, so running one is enough.
     let suite = &suites[0];
     let steps = Reference::for_suite(suite);
     let seeds = seed_count(options, &steps[0]).map_err(usage_error)?;
@@ -119,7 +119,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     Ok(if is_incomplete { EXIT_CRASH } else { 0 })
 }
 
-/// Returns the number of seeds to compare, which is at most the number of seeds in the reference results.
+/// Returns the number of seeds to use in the ranking. It cannot exceed the number of seeds in the reference results.
 fn seed_count(options: &RankOptions, reference: &Reference) -> Result<u64> {
     let available_seeds = reference.runs.len() as u64;
     match &options.harness.seeds {

@@ -39,11 +39,11 @@ pub(super) struct ScorecardOptions {
     #[arg(value_name = "DIR", default_value = ".")]
     directory: PathBuf,
 
-    /// The file that gives each challenge's command [default: DIR/scorecard.toml, if it exists]
+    /// A file that maps each challenge to the command that starts its node [default: DIR/scorecard.toml, if it exists]
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 
-    /// Run only these challenges, separated by commas. Examples: 3d, 3, broadcast
+    /// Run only the challenges in this comma-separated list. An entry is a name such as `3d`, `3` or `broadcast`
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     only: Vec<String>,
 

@@ -31,8 +31,9 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     if !store.is_dir() {
         return Err(usage_error(missing_store_message(store)));
     }
-    // In a container, Eddy may run as PID 1. That process ignores any signal without a handler, so Ctrl-C would not
-    // stop it. `Interrupts::watch` installs a handler, which stays installed after the returned guard is dropped.
+    // In a container, Eddy may run as PID 1. On Linux, PID 1 ignores every signal for which it has no handler, so
+    // Ctrl-C would not stop Eddy. `Interrupts::watch` installs a handler, which stays installed after the returned
+    // guard is dropped.
     drop(Interrupts::watch()?);
     let browser = Browser::open(store)?;
     let server = Server::listen(host, *port)?;

@@ -1,11 +1,11 @@
 //! `eddy suite`: runs tests and checks their metrics against targets.
 //!
 //! A *suite* is a named test of one program, with targets for its metrics. The built-in suites include Fly.io's
-//! official challenges. A target is either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets. A
-//! *bench* is the test harness that runs a suite: Eddy in real time, Eddy in virtual time, or Maelstrom.
+//! official challenges. A target is either a *limit* (set by Fly.io) or a *goal* (set by the suite's author). A *bench*
+//! is the test harness that runs a suite: Eddy in real time, Eddy in virtual time, or Maelstrom.
 //!
-//! Each challenge has a lesson, which develops our solution in several *steps*. A node option such as `--strategy star`
-//! selects a step.
+//! Each challenge has a lesson, which develops our solution in several *steps*. A command-line option of the node, such
+//! as `--strategy star`, selects a step.
 
 use std::path::{Path, PathBuf};
 
@@ -50,11 +50,11 @@ pub(super) struct SuiteOptions {
     #[arg(long, value_name = "FILE", conflicts_with = "bin_dir")]
     bin: Option<PathBuf>,
 
-    /// Test this step of our lesson, such as star. Only the official tests and Fly.io's limits apply
+    /// Test this step of our lesson, such as `star`. Only the official tests and Fly.io's limits apply
     #[arg(long, value_name = "STEP")]
     strategy: Option<String>,
 
-    /// Match the name exactly. For example, lin-kv then does not also select lin-kv-partition
+    /// Select only the suite with exactly this name, such as lin-kv but not lin-kv-partition
     #[arg(long, requires = "name")]
     exact: bool,
 
@@ -70,7 +70,7 @@ pub(super) struct SuiteOptions {
     #[command(flatten)]
     harness: HarnessOptions,
 
-    /// Run each suite N times, whatever the harness, and store every run
+    /// Run each suite N times and store every run. Works with any test harness
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     repeat: Option<u64>,
 
@@ -114,9 +114,9 @@ impl BenchOption {
     }
 }
 
-/// Splits the extra arguments at the next `--`. Returns the test harness options that precede it and the node arguments
-/// that follow it. An option that selects a lesson step goes to the node regardless of its position, so that
-/// `make test-NAME ARGS="--strategy star"` works.
+/// Splits the arguments that follow the first `--` on the command line. Returns `(options, node_args)`. Everything up
+/// to a second `--` is an option for the test harness, and the rest is for the node. However, an option that selects a
+/// lesson step goes to the node regardless of its position, so that `make test-NAME ARGS="--strategy star"` works.
 fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
     let (mut options, mut node_args) = (Vec::new(), Vec::new());
     let mut words = words.iter().cloned();
@@ -138,7 +138,7 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
     (options, node_args)
 }
 
-/// Runs the selected suites, and returns the exit code.
+/// Runs the selected suites, and returns the exit code. `workbench` provides the available workloads and faults.
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = build_tasks(options, workbench).map_err(usage_error)?;
     let benches = options
@@ -174,8 +174,8 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     })
 }
 
-/// Runs the suites and prints a table of the results. Runs on Maelstrom take minutes. If any suite uses Maelstrom, each
-/// row is therefore printed as soon as its suite finishes.
+/// Runs the suites and prints a table of the results. If any suite uses Maelstrom, each row is printed as soon as its
+/// suite finishes, because a Maelstrom run takes minutes.
 fn run_and_print(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
     if harness.jobs.iter().all(|job| job.bench != Bench::Maelstrom) {
         let results = harness.run()?;
@@ -199,7 +199,8 @@ fn run_and_print(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
     Ok(results)
 }
 
-/// Returns a task for each selected suite, with its program and the overrides from the command line.
+/// Returns one task per selected suite. A task combines the suite, the program to test, and the overrides from the
+/// command line.
 fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
     let (extra_options, mut node_args) = split_extra_args(&options.extra);
     if let Some(step) = &options.strategy {
@@ -221,9 +222,9 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
     let directory = bin_dir(options)?;
     let featured_index = suites::featured_suite_index(&suites);
     let build_task = |(index, suite): (usize, Suite)| {
-        // Storing a run takes longer than simulating it, and people rarely open the reports of our own solutions. For
-        // these solutions, a passing run is therefore stored in only two cases: if `--json` is set, or if the suite is
-        // the *featured* suite. The output ends with a link to the featured suite's report.
+        // Storing a run takes longer than simulating it, and people rarely open the reports of our own solutions.
+        // Passing runs of these solutions are therefore normally not stored. They are stored if `--json` is set. They
+        // are also stored for the *featured* suite, whose report is linked at the end of the output.
         let needs_no_report =
             suite.is_final_or_simple_solution && options.json.is_none() && index != featured_index;
         let storage = match options.repeat {

@@ -68,8 +68,8 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns a description of the problem that stopped the nodes before the end of the test, if any. After such a
-/// problem, the traffic statistics are not representative.
+/// Describes the problem that stopped the nodes early, or returns `None` if there was none. After such a problem, the
+/// traffic statistics are not representative.
 fn fatal_problem(directory: &RunDirectory) -> Option<String> {
     if let RunState::Aborted(reason) = directory.state() {
         let first_line = reason.lines().next().unwrap_or_default();
@@ -77,8 +77,8 @@ fn fatal_problem(directory: &RunDirectory) -> Option<String> {
             "Fix this first, because it aborted the run: {first_line}"
         ));
     }
-    // A warning is fatal only in a Maelstrom run. Maelstrom stops reading a node's output after a malformed line,
-    // whereas Eddy keeps reading.
+    // In a Maelstrom run, a warning is fatal too, because Maelstrom stops reading a node's output after a malformed
+    // line. Eddy keeps reading, so its warnings are not fatal.
     let first_warning = directory
         .is_maelstrom_run()
         .then(|| directory.warnings())?

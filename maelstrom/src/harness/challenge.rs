@@ -19,8 +19,8 @@ pub struct Challenge {
 impl Challenge {
     /// Returns one task per suite. The user's options in `overrides` replace the suite's own options.
     ///
-    /// With `--swarm`, returns a single task instead. That task searches for bugs in many runs, and generates each
-    /// run's cluster, load and faults from the run's seed.
+    /// With `--swarm`, returns a single task instead, called a *swarm*. A swarm searches for bugs in many runs, each
+    /// with a randomly generated cluster, load and set of faults.
     ///
     /// # Errors
     ///
@@ -42,6 +42,7 @@ impl Challenge {
                 self.name,
                 overrides.workload()
             );
+            // Save the task's first run. If the task fails, also save the run that shows why.
             task.purpose = Purpose::Assess(Storage::FirstAndFailed);
             Ok(task)
         };

@@ -1,4 +1,4 @@
-//! Decides which *harness* runs each task. A task is a test suite together with the program under test.
+//! Decides which test harness runs each task. A *task* is a test suite together with the program under test.
 //!
 //! A [`Bench`] value identifies one of the three harnesses: Eddy in simulation (`Bench::Simulated`), Eddy in real time
 //! (`Bench::Eddy`), or Maelstrom (`Bench::Maelstrom`).
@@ -14,27 +14,27 @@ use crate::Workbench;
 use crate::exit::usage_error;
 use crate::results::Bench;
 
-/// A command's preferences for running its tasks.
+/// How an `eddy` subcommand wants its tasks to be run.
 #[derive(Clone, Debug, Default)]
 pub struct RunPreferences {
     /// The harnesses given with `--bench`. If the list is empty, [`HarnessChoice::choose`] picks a harness.
     pub benches: Vec<Bench>,
     /// The maximum number of concurrent runs, if the user set one.
     pub max_concurrent_runs: Option<u64>,
-    /// Whether the command favors thoroughness over speed, and so may take minutes.
+    /// Whether the subcommand favors thoroughness over speed.
     ///
-    /// If this is true and the user has set up Maelstrom, Maelstrom is the default harness. If this is false, the
-    /// command saves time by aborting any simulated run that sends far more messages than Fly.io's challenge allows.
+    /// If this is true and the user has set up Maelstrom, Maelstrom is the default harness. If this is false, Eddy
+    /// saves time by aborting any simulated run that far exceeds the challenge's message limit.
     pub may_take_minutes: bool,
     /// Whether to hide the progress bar.
     pub is_quiet: bool,
 }
 
-/// The result of choosing harnesses for a set of tasks. The tasks are then ready to run.
+/// The harnesses that were chosen for a set of tasks, with everything that is needed to run those tasks.
 pub struct HarnessChoice {
     /// A one-line message that says which harness was chosen and why.
     pub announcement: String,
-    /// One job for each combination of task and harness. Running the jobs returns their results in this order.
+    /// The jobs to run. A *job* is one task on one harness. The results are returned in the same order as the jobs.
     pub jobs: Vec<Job>,
     pub(super) maelstrom: Option<Maelstrom>,
     pub(super) preferences: RunPreferences,
@@ -88,7 +88,7 @@ impl HarnessChoice {
         })
     }
 
-    /// Chooses the harnesses if the user has not requested any.
+    /// Chooses the default harness for each task. This is used when the user has not requested a harness.
     fn from_defaults(
         tasks: &[Task],
         preferences: RunPreferences,
@@ -125,7 +125,7 @@ impl HarnessChoice {
         })
     }
 
-    /// Returns a warning for each option that has no effect on any of the jobs.
+    /// Returns a warning for each option that all of the jobs ignore.
     pub fn ineffective_options(&self) -> Vec<String> {
         self.jobs
             .iter()
@@ -180,7 +180,7 @@ fn default_maelstrom(
             "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
         );
     }
-    // `reasons` is `None` if Maelstrom can run at least one of the tasks.
+    // Collecting into an `Option` yields `Some` only if every task is unsupported by Maelstrom.
     let reasons: Option<Vec<String>> = tasks.iter().map(unsupported_reason).collect();
     if let Some([reason, ..]) = reasons.as_deref() {
         return prefer_eddy(reason);
@@ -208,8 +208,8 @@ fn announce_maelstrom(maelstrom: &Maelstrom, tasks: &[Task]) -> String {
     }
 }
 
-/// Finds Maelstrom, and checks that the required external tools are installed. The tools depend on the tasks. If
-/// anything is missing, the error explains how to install it.
+/// Finds Maelstrom, and checks that the external tools for the tasks' workloads are installed. If anything is missing,
+/// the error explains how to install it.
 fn require_maelstrom(tasks: &[Task]) -> Result<Maelstrom> {
     let maelstrom = Maelstrom::find()?.with_context(|| {
         format!(

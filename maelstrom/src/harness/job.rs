@@ -1,7 +1,9 @@
 //! Defines jobs. A *task* consists of a test suite and a program to test. A *job* is a task plus a list of seeds and a
-//! harness. The harness (type `Bench`) is Eddy in simulation, Eddy in real time, or Maelstrom.
+//! harness. The type `Bench` selects one of three harnesses: Eddy's simulator, Eddy's real-time runner, or Maelstrom.
 //!
-//! A *swarm* is a job that searches for bugs. In a swarm, each seed determines the cluster, the load and the faults.
+//! A job has one of four purposes. `Assess` grades a program, and `Search` looks for a bug. `Survey` counts failures
+//! over many seeds, and `Show` prints each run. A *swarm* is a job that searches for bugs. In a swarm, each seed
+//! determines the cluster, the load and the faults.
 
 use std::time::Duration;
 
@@ -20,13 +22,12 @@ use crate::spec::{Seeds, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
-/// The threshold for aborting a run that sends far too many messages, in messages per operation. Fly.io's challenges
-/// allow at most 30. The threshold is much higher, so that a naive solution still finishes and yields metrics. For
-/// example, flooding with acknowledgments on a grid topology takes 56 msgs/op.
+/// A run is aborted if it exceeds this many messages per operation. Fly.io's challenges allow at most 30. The constant
+/// is much higher than that, so that a naive solution still finishes and yields metrics. For example, flooding with
+/// acknowledgments on a grid topology takes 56 msgs/op.
 const ABORT_MSGS_PER_OP: f64 = 100.0;
 
-/// The time after which a simulated swarm stops starting new runs. There is no time limit if the user specifies the
-/// seeds.
+/// How long a simulated swarm keeps starting new runs. There is no time limit if the user specifies the seeds.
 const SIMULATED_SWARM_TIME_LIMIT: Duration = Duration::from_secs(60);
 
 /// The equivalent of [`SIMULATED_SWARM_TIME_LIMIT`] for a real-time swarm. A run that starts just before the limit can
@@ -81,8 +82,9 @@ impl Job {
         };
         let mut spec = config.resolve(workbench).map_err(with_suite_name)?;
         spec.official_suites = spec.challenges();
-        // Limit the messages only if the test has the official options of a Fly.io challenge. With other options, such
-        // as a lower rate, a high number of messages per operation does not imply flooding.
+        // If the command should finish quickly, abort any run that floods the network. Apply this limit only if the
+        // test has the official options of a Fly.io challenge. With other options, such as a lower rate, a high number
+        // of messages per operation does not imply flooding.
         let is_official = !spec.official_suites.is_empty();
         if !preferences.may_take_minutes
             && is_official
@@ -91,9 +93,11 @@ impl Job {
             spec.message_limit =
                 Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
         }
-        // Several seeds are useful only for finding bugs. A suite looks for bugs if it is a challenge or if its
-        // performance goals are waived. All other suites only measure performance. The solutions that ship with Eddy
-        // are tested with many seeds elsewhere, so they get several seeds here only if the test has faults.
+        // Use several seeds only if the suite looks for bugs. A suite does so if it is a challenge, or if its
+        // performance goals are waived. All other suites just measure performance.
+        //
+        // This project's own solutions are an exception, because other tests already run them with many seeds. Here,
+        // they get several seeds only if the test has faults.
         let needs_several_seeds = (suite.challenge.is_some()
             || suite.goal_policy == GoalPolicy::Waived)
             && !(suite.is_final_or_simple_solution && spec.config.faults().is_empty());
@@ -140,7 +144,7 @@ impl Job {
             .take_while(|_| self.skip_reason.is_none())
     }
 
-    /// Returns the time after which no new run starts. Only a job with an unbounded seed list has such a limit.
+    /// Returns how long the job keeps starting new runs. Returns `None` if the job has a fixed number of seeds.
     pub fn time_limit(&self) -> Option<Duration> {
         (self.seeds.count() == u64::MAX).then_some(match self.bench {
             Bench::Simulated => SIMULATED_SWARM_TIME_LIMIT,
@@ -161,7 +165,7 @@ impl Job {
         }
     }
 
-    /// Performs one run. Returns `None` if the user interrupts it.
+    /// Performs one run. `is_first` is true for the job's first run. Returns `None` if the user interrupts it.
     pub(super) fn perform(
         &self,
         seed: Seed,
@@ -176,9 +180,9 @@ impl Job {
         };
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
-            // A run ends with a check that the cluster has recovered. An interrupt can cut this check short, and a slow
-            // cluster then seems to have lost values, so discard the result. The exception is `Purpose::Show`, which
-            // has already printed the result. The exit code must agree with that output.
+            // A run ends with a check that the cluster has recovered. If an interrupt cuts this check short, a slow
+            // cluster seems to have lost values. Therefore, discard the result of an interrupted run. `Purpose::Show`
+            // is an exception: it has already printed the result, and the exit code must agree with that output.
             Ok(_) if interrupts.arrived() && !matches!(self.purpose, Purpose::Show(..)) => {
                 return None;
             }
@@ -216,8 +220,8 @@ impl Job {
     }
 
     /// Appends this shard's result to the file named by `EDDY_RESULTS`. A *shard* is the subset of the seeds that one
-    /// machine runs. Does nothing if the seeds are not sharded. An incomplete shard also writes nothing, so that it is
-    /// reported as missing when the results of all shards are merged.
+    /// machine runs. Does nothing if the seeds are not sharded. Also does nothing if the shard is incomplete. Merging
+    /// the results of all shards then reports this shard as missing.
     pub(super) fn record_shard_result(&self, result: &SuiteResult) -> Result<()> {
         let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
             return Ok(());
@@ -268,11 +272,11 @@ fn expected_operations(settings: &Settings) -> f64 {
     settings.rate * settings.time_limit.as_secs_f64()
 }
 
-/// Returns the default number of seeds for assessing a program in simulation.
+/// Returns the default number of seeds for a job that runs in simulation.
 ///
 /// Small tests get the most seeds, because they are cheap and their results vary most. Large tests are slow: a node
-/// written in Go needs several seconds for 20,000 operations. Large tests therefore get only two seeds, which is the
-/// minimum for reporting the range of a metric.
+/// written in Go needs several seconds for 20,000 operations. Large tests therefore get only two seeds, which is just
+/// enough to report a metric's minimum and maximum.
 fn default_seed_count(settings: &Settings) -> u64 {
     match expected_operations(settings) {
         ..=500.0 => 10,

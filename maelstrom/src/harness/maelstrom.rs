@@ -55,7 +55,8 @@ impl Maelstrom {
     pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
         let eddy_store = Path::new("store");
         let maelstrom_store = eddy_store.join(MAELSTROM_STORE);
-        // Maelstrom always writes to `./store`, so its working directory must be the parent of the intended directory.
+        // Maelstrom always writes to `./store`. To make that the same directory as `maelstrom_store` (which ends in
+        // `store`), run Maelstrom in the parent of `maelstrom_store`.
         let working_directory = maelstrom_store.parent().unwrap_or(eddy_store);
         create_in_store(eddy_store, working_directory)
             .with_context(|| format!("cannot create {}", working_directory.display()))?;
@@ -103,7 +104,8 @@ impl Maelstrom {
         if is_in_output(run.path()) {
             housekeeping::register_run(run.path());
         }
-        // Point the store's links, such as `latest`, at this run. A link that cannot be updated causes a warning.
+        // Update the store's symlinks, such as `latest`, to point to this run. Print a warning for any link that cannot
+        // be updated.
         print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
         if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
             bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());
@@ -121,8 +123,8 @@ impl Maelstrom {
         ))
     }
 
-    /// Runs Maelstrom to completion, but terminates it if a signal interrupts this process. That is necessary because
-    /// only Ctrl-C reaches both processes. Other signals do not reach Maelstrom.
+    /// Runs Maelstrom to completion. If a signal interrupts this process, terminates Maelstrom too. The terminal sends
+    /// Ctrl-C to both processes, but after any other signal Maelstrom would keep running.
     fn run_to_completion(&self, mut command: Command) -> Result<Output> {
         let interrupts = Interrupts::watch()?;
         let child = command
@@ -175,7 +177,8 @@ fn write_report_and_add_explanation(
         Some(results) if Some(results.verdict()) == result.verdict() => RunResult {
             explanation: results.explanation(),
             anomalies: results.failures(),
-            // Whether Eddy accepts a history that has no verdict only because it crashes Maelstrom's checker.
+            // Some histories crash Maelstrom's checker, so their verdict is unknown. This flag is true if Eddy's
+            // checker accepts such a history, and the run has no other problem.
             is_valid_in_eddy: is_valid_in_eddy(&results.to_edn()),
             ..result
         },
@@ -189,8 +192,8 @@ fn print_warnings(run: &RunDirectory, problems: Vec<String>) {
     }
 }
 
-/// Returns an error message if Maelstrom does not support the test's workload or one of the test's faults. For example,
-/// the message for the `kill` fault is "Maelstrom has no kill".
+/// Returns an error message if the test uses a workload or a fault that Maelstrom does not support. For example, the
+/// message for the `kill` fault is "Maelstrom has no kill".
 pub(super) fn unsupported_feature(options: &TestConfig) -> Option<String> {
     let workload = Some(options.workload().to_owned()).filter(|name| !WORKLOADS.contains(&&**name));
     let faults = options

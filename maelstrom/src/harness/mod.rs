@@ -1,9 +1,9 @@
 //! Schedules and executes test runs. Every `eddy` subcommand that runs tests uses this module.
 //!
-//! A subcommand creates [`Task`]s. Each task consists of a test configuration and a [`Purpose`], which says why the
-//! test is run. For each task, [`HarnessChoice::choose`] selects the seeds and one of three ways to run the test:
-//! Eddy's simulator, Eddy's real-time runner, or Maelstrom. [`HarnessChoice::run`] then executes the runs and returns a
-//! [`SuiteResult`](crate::results::SuiteResult) for each task.
+//! A subcommand creates [`Task`]s. Each task consists of a test configuration and a [`Purpose`], such as assessing a
+//! program or searching for a bug. For each task, [`HarnessChoice::choose`] selects the seeds and one of three ways to
+//! run the test: Eddy's simulator, Eddy's real-time runner, or Maelstrom. [`HarnessChoice::run`] then executes the runs
+//! and returns a [`SuiteResult`](crate::results::SuiteResult) for each task.
 
 mod challenge;
 mod choice;

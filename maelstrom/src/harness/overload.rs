@@ -29,7 +29,7 @@ const MEAN_WAIT_MAX: Duration = Duration::from_millis(20);
 
 /// The machine has *stalled* if a single wait for a core exceeds this duration. If a run fails after a stall, the
 /// machine is blamed instead of the program under test. The threshold is well below the clients' timeout (a second or
-/// more), because each request involves several waits.
+/// more), because a single request involves several waits, which add up.
 const STALL_THRESHOLD: Duration = Duration::from_millis(250);
 
 /// Returns whether the machine has the capacity to run another cluster in real time. The check takes at least 200 ms.

@@ -1,5 +1,5 @@
-//! The purpose of a task. A *task* tests one program in a series of runs, each with a different seed. The purpose
-//! determines how the runs are performed, when the task stops, and which runs are stored.
+//! Defines the purposes that a task can have. A *task* tests one program in a series of runs. Each run has a different
+//! seed. The task's purpose determines how the runs are performed, when the task stops, and which runs are stored.
 
 use std::collections::BTreeSet;
 
@@ -18,19 +18,20 @@ use crate::spec::{Reporting, TestSpec};
 /// The purpose of a task's runs.
 #[derive(Clone, Debug)]
 pub enum Purpose {
-    /// To assess a program. `eddy suite`, `eddy scorecard` and `eddy rank` have this purpose, and so does testing a
-    /// challenge, as in `eddy test 3c`.
+    /// To decide whether a program passes a test. This is the purpose of `eddy suite`, `eddy scorecard` and
+    /// `eddy rank`. It is also the purpose of `eddy test 3c`, which runs the test for Fly.io's challenge 3c.
     Assess(Storage),
     /// To perform randomized runs until one finds a bug, as `eddy test 3c --swarm` does.
     Search(Box<Strategies>),
     /// To count how many seeds produce each kind of failure, as `eddy test -w NAME --seeds N` does.
     Survey,
-    /// To perform runs one at a time and print each to the console, as `eddy test -w NAME` does.
+    /// To perform runs one at a time and print each to the console, as `eddy test -w NAME` does. The `Workbench` holds
+    /// the available workloads and faults.
     Show(Reporting, Workbench),
 }
 
-/// Specifies which simulated runs are stored on disk. Real-time runs are always stored, because they cannot be
-/// replayed.
+/// Specifies which simulated runs are stored on disk. A simulated run can be replayed from its seed, but a real-time
+/// run cannot, so real-time runs are always stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Storage {
     /// No runs.
@@ -69,12 +70,12 @@ impl Purpose {
         match (self, run.outcome()) {
             (_, Outcome::HarnessError(_)) => true,
             (Purpose::Assess(Storage::Everything), _) => false,
-            // Stop if the run aborted without a verdict. A program that causes an abort is often also very slow to
-            // test.
+            // Stop if the run aborted without a verdict. A program that makes a run abort is often very slow to test,
+            // so further runs would waste time.
             (Purpose::Assess(_), _) => !has_verdict,
             (Purpose::Search(_), Outcome::Bug(_)) => true,
             (Purpose::Survey, Outcome::Bug(_)) => false,
-            // Stop if the run has no verdict. The exception is a run that was discarded because the machine was
+            // Stop if the run has no verdict. A *discarded* run is an exception: it is ignored because the machine was
             // overloaded.
             (Purpose::Search(_) | Purpose::Survey, _) => !has_verdict && !run.is_discarded(),
             (Purpose::Show(..), _) => run.has_failed(),
@@ -101,7 +102,7 @@ impl Purpose {
 }
 
 /// Replays a simulated run and stores the replay. Then copies the replay's directory path, log lines and explanation
-/// into `result`. This never changes the outcome in `result`, even if storing fails or the replay behaves differently.
+/// into `result`. The outcome in `result` never changes, even if the replay behaves differently or cannot be stored.
 pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored_run = match run::run_and_store(spec, seed) {
         Err(error) if error.is::<Interrupted>() => return,

@@ -1,4 +1,5 @@
-//! Produces the *reference results*: the metrics of this project's own solutions, which ship with Eddy for comparison.
+//! Produces the *reference results*, which are the metrics of this project's own solutions. Eddy includes these results
+//! so that users can compare their own solutions with them.
 //!
 //! The solutions are not linked into the `eddy` binary, so the binary cannot compute these results. A test computes
 //! them instead, and that test is the only user of this module.
@@ -17,8 +18,8 @@ use crate::simulation::Run;
 use crate::spec::RunPlan;
 use crate::suite::Suite;
 
-/// Returns a job that simulates the official test of a challenge. The job has the same settings that Eddy's commands
-/// use by default.
+/// Returns a job (a test with its list of seeds) that simulates the official test of a challenge. The job has the same
+/// settings that Eddy's commands use by default.
 fn official_job(challenge: &str) -> Job {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
@@ -45,9 +46,10 @@ pub fn reference_seeds(challenge: &str) -> Vec<u64> {
     official_job(challenge).seeds().map(|seed| seed.0).collect()
 }
 
-/// Simulates the official test of a challenge. The nodes are created by `make_node` and run inside this process. The
-/// result is therefore the same with every compiler, C library and operating system. Simulating a compiled binary gives
-/// no such guarantee.
+/// Simulates the official test of a challenge.
+///
+/// The nodes are created by `make_node` and run inside this process, not as separate binaries. The result of simulating
+/// a separate binary can depend on the compiler, the C library and the operating system, but this result does not.
 ///
 /// # Panics
 ///

@@ -2,6 +2,7 @@
 //!
 //! A *job* is a test with a list of seeds, and has one *run* per seed. A job's `bench` field selects the test harness:
 //! `Bench::Simulated` is Eddy in virtual time, `Bench::Eddy` is Eddy in real time, and `Bench::Maelstrom` is Maelstrom.
+//! A `HarnessChoice` holds a list of jobs whose harnesses have been chosen.
 
 #![expect(
     clippy::disallowed_methods,
@@ -26,17 +27,17 @@ use super::{HarnessChoice, Purpose, overload};
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 
-/// The work that one core can handle in real-time runs, in operations per second. With this value, a two-core machine
-/// runs all broadcast suites at once, or two tests of 1,000 ops/s each. Neither load degrades the metrics of the
-/// bundled solutions.
+/// The number of operations per second that one core can handle in real-time runs. Operations are weighted by cluster
+/// size (see `WORK_PER_NODE`). With this value, a two-core machine runs all broadcast test suites at once, or two
+/// five-node tests at 1,000 ops/s each. In both cases, this project's solutions still achieve their usual metrics.
 const OPERATIONS_PER_CORE: f64 = 2000.0;
 
 /// How much each node adds to the cost of an operation. An operation in a cluster of `n` nodes counts as
 /// `1 + WORK_PER_NODE * n` operations, because most programs forward operations to their peers.
 const WORK_PER_NODE: f64 = 0.2;
 
-/// The minimum fraction of a core that is reserved for a real-time run. This minimum caps the number of concurrent
-/// runs, and thus the number of node processes.
+/// The minimum fraction of a core that is reserved for a real-time run. Reserving at least this much limits the number
+/// of concurrent runs, and thus the number of node processes.
 const CORES_PER_RUN_MIN: f64 = 0.1;
 
 /// The time that one node needs to start, which is about the startup time of an interpreter. After starting a real-time
@@ -44,16 +45,16 @@ const CORES_PER_RUN_MIN: f64 = 0.1;
 /// once, and their nodes would not answer `init` in time.
 const STARTUP_TIME_PER_NODE: Duration = Duration::from_millis(40);
 
-/// The maximum number of concurrent nodes per core. The scheduler raises the open-file limit to fit these nodes,
-/// because macOS allows only 256 files by default.
+/// The maximum number of concurrent nodes per core. Each node uses several file descriptors, and macOS allows only 256
+/// by default. The scheduler therefore raises that limit far enough for this many nodes.
 const NODES_PER_CORE: usize = 100;
 
 /// The maximum number of concurrent nodes on any machine. A much larger number would need more open files than macOS
 /// permits.
 const NODES_MAX: usize = 1500;
 
-/// The stack size of the thread that performs a run. The size is the same as for the main thread, because the checkers
-/// recurse into nested values from the nodes, and the nesting can be deep.
+/// The stack size of the thread that performs a run. The checkers recurse into the values that nodes return, and those
+/// values can be deeply nested. Each run therefore gets as much stack as the main thread.
 const STACK_BYTES: usize = 8 << 20;
 
 impl HarnessChoice {
@@ -105,8 +106,9 @@ impl HarnessChoice {
                 for seed in job.seeds() {
                     let needed_cores = estimate_needed_cores(job, seed, cores);
                     scheduler.wait_for_capacity(needed_cores);
-                    // `needed_cores` is only an estimate. A swarm (a search over many randomized runs) saturates the
-                    // machine, so before starting a run of a swarm, also wait until the measured load is low enough.
+                    // `needed_cores` is only an estimate, and a *swarm* (a search for bugs in many randomized runs)
+                    // keeps the machine fully busy. A swarm's next run therefore also waits until the measured load is
+                    // low enough.
                     while job.is_real_time_swarm()
                         && !scheduler.running.is_empty()
                         && !overload::has_capacity()
@@ -199,10 +201,10 @@ struct Series<'a> {
     job: &'a Job,
     /// The indices in `HarnessChoice::jobs` of the jobs that share this series.
     job_indices: Vec<usize>,
-    /// The finished runs in seed order, without gaps. [`Purpose::stops_after`] sees the runs in this order, so the run
-    /// that ends the series does not depend on the number of cores.
+    /// The finished runs in seed order, without gaps. [`Purpose::stops_after`] can end a series early, for example at
+    /// the first bug. It sees the runs in seed order, so the stopping point does not depend on the number of cores.
     runs: Vec<RunResult>,
-    /// The finished runs that are still waiting for an earlier run, keyed by run index.
+    /// The runs that finished ahead of an earlier run, keyed by run index.
     out_of_order: BTreeMap<usize, RunResult>,
     /// The total number of runs. It is `None` until the last run has started.
     total_runs: Option<usize>,
@@ -236,7 +238,6 @@ struct RunCompletion {
     result: thread::Result<Option<RunResult>>,
 }
 
-/// The state of the scheduler.
 struct Scheduler<'a> {
     harness: &'a HarnessChoice,
     series: Vec<Series<'a>>,
@@ -252,7 +253,7 @@ struct Scheduler<'a> {
 
 impl Scheduler<'_> {
     /// Shows in the progress bar that a run has started. For a Maelstrom run, the message includes the estimated time
-    /// left. If there is no terminal for the progress bar, the Maelstrom message is printed to stderr instead.
+    /// left. If the bar is hidden because there is no terminal, that message goes to stderr instead.
     fn report_run_start(&mut self, series_index: usize, run_index: usize) {
         let job = self.series[series_index].job;
         let mut message = job.suite.name.clone();
@@ -272,10 +273,9 @@ impl Scheduler<'_> {
         self.bar.set_message(message);
     }
 
-    /// Handles the completions of runs until `needed_cores` cores are free, or until no run is active.
+    /// Collects the results of runs as they finish. Returns once `needed_cores` cores are free or no run is active.
     fn wait_for_capacity(&mut self, needed_cores: f64) {
         while !self.running.is_empty() {
-            // `request.jobs` is the limit that the user set on concurrent runs.
             let has_capacity = self.running.values().sum::<f64>() + needed_cores <= self.cores
                 && (self.running.len() as u64)
                     < self
@@ -349,8 +349,9 @@ fn nodes_max(cores: usize) -> usize {
 /// Estimates how many cores the run with `seed` will keep busy.
 fn estimate_needed_cores(job: &Job, seed: Seed, cores: usize) -> f64 {
     match (&job.purpose, job.bench) {
-        // These runs must not overlap. `Purpose::Show` prints a run to the console, which can show only one run at a
-        // time. Maelstrom's JVM uses every core, and all Maelstrom runs update the same `latest` symlink.
+        // These runs must have the machine to themselves. `Purpose::Show` prints a run to the console, which can show
+        // only one run at a time. Maelstrom's JVM uses every core, and all Maelstrom runs update the same `latest`
+        // symlink.
         (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
         (_, Bench::Simulated) => 1.0,
         (_, Bench::Eddy) => {

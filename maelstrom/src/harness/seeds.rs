@@ -11,13 +11,13 @@ use crate::seed::Seed;
 use crate::simulation::Shard;
 use crate::spec::{Seeds, TestSpec};
 
-/// The number of seeds to examine before deciding whether to skip weak seeds. If all of these seeds are weak, the
-/// test's options probably make every seed weak, so no seeds are skipped. In the official tests, at most four out of
-/// five seeds are weak.
+/// The number of seeds to sample before deciding whether to skip weak seeds. If the whole sample is weak, the test's
+/// options probably make every seed weak, so no seeds are skipped. The sample is large enough for Fly.io's official
+/// tests, in which up to 80% of the seeds are weak.
 const SEEDS_TO_EXAMINE: u64 = 100;
 
-/// The seeds that this machine runs. The environment variable `EDDY_SHARD` splits a test's seeds into shards, one per
-/// machine.
+/// The seeds of one test. To spread a test over several machines, the environment variable `EDDY_SHARD` splits the
+/// seeds into shards. Each machine then runs only its own shard.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SeedList {
     /// The full range of seeds, before sharding and before skipping weak seeds.
@@ -31,8 +31,8 @@ pub struct SeedList {
 
 impl SeedList {
     /// Returns the seeds for a test. The test may specify a range of seeds, a number of seeds, or neither. A range is
-    /// used as is. Without a range, the seeds start at `first_seed` (1 by default), and their number defaults to
-    /// `default_count`.
+    /// used as is. Without a range, the seeds start at `first_seed` (1 by default). If the test specifies neither, it
+    /// gets `default_count` seeds.
     ///
     /// # Errors
     ///
@@ -76,8 +76,9 @@ impl SeedList {
         let seeds = (*self.range.start()..=u64::MAX)
             .map(Seed)
             .filter(|seed| !self.skips_weak_seeds || spec.exercises_partitions(*seed));
-        // All machines must agree on the shard of each seed. The assignment therefore depends on the workload's name.
-        // The command line would not work, because the program's path may differ between machines.
+        // All machines must assign each seed to the same shard. The assignment therefore identifies the test by its
+        // workload's name. It cannot use the command line, which includes a program path that may differ between
+        // machines.
         let is_in_shard = |number| {
             self.shard
                 .is_none_or(|shard| shard.has_seed(spec.workload.name(), number))

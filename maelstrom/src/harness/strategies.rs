@@ -2,7 +2,8 @@
 //! performing many runs. Each run's seed determines the cluster, the load and the faults. Successive seeds use the
 //! strategies in rotation.
 //!
-//! A *strategy* is a set of options for `eddy test -w NAME --swarm`, so an ordinary command can replay any run.
+//! A *strategy* is a set of command-line options. To reproduce a simulated run, a user can pass those options and the
+//! seed to `eddy test -w NAME --swarm`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -39,8 +40,8 @@ impl Task {
     /// Turns this task (a test suite and the program under test) into a search for bugs.
     ///
     /// The search injects the task's own faults and the faults in `overrides`. The other options in `overrides` take
-    /// precedence over the options of every strategy. If `has_partitions` is true, the program must tolerate partitions
-    /// even if they are not among those faults. `workbench` provides the known workloads.
+    /// precedence over the options of every strategy. If `has_partitions` is true, the program is expected to tolerate
+    /// partitions even if neither list of faults includes them. `workbench` provides the known workloads.
     ///
     /// # Errors
     ///
@@ -51,8 +52,8 @@ impl Task {
         mut overrides: TestConfig,
         workbench: &Workbench,
     ) -> Result<Task> {
-        // Resolve the options as if the run were simulated, because some faults exist only in simulation. Whether the
-        // run really is simulated is decided later, and `Job::new` then validates the faults again.
+        // Resolve the options as if the run were simulated, because some faults exist only in simulation. The choice
+        // between simulation and real time is made later, and the faults are then validated again.
         let force_simulation = TestConfig {
             simulate: true,
             ..TestConfig::default()
@@ -108,7 +109,7 @@ impl Task {
 }
 
 impl Strategies {
-    /// Configures all tests to run on the given test harness, which determines whether they are simulated.
+    /// Makes all tests simulated if `harness` is the simulator, and makes them run in real time otherwise.
     pub(super) fn set_harness(&mut self, harness: Bench) {
         let tests = self.rotation.iter_mut().map(|(_, spec)| spec);
         for spec in tests.chain([&mut self.control]) {
@@ -148,8 +149,7 @@ impl Strategies {
         if control_run.is_discarded() {
             return Ok(control_run);
         }
-        // Accept the control test even if it failed, provided that its only problem is slow replication: some values
-        // arrived after the final reads.
+        // Treat the control test as passed if its only problem is that some values arrived after the final reads.
         if control_run.outcome() == Outcome::Passed || control_run.has_only_late_values() {
             return Ok(result);
         }
@@ -164,7 +164,8 @@ impl Strategies {
 
     /// Runs one test once. A real-time run cannot be replayed later, so it is stored immediately if it reveals a bug.
     fn run_once(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-        // A swarm injects so many faults that even correct nodes may answer too few requests for a verdict.
+        // `is_swarm_run` excuses a run in which too few requests succeed. A swarm injects so many faults that this can
+        // happen even to correct nodes.
         let with_swarm_flag = |result| RunResult {
             is_swarm_run: spec.config.swarm,
             ..result

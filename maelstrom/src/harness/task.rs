@@ -1,5 +1,5 @@
-//! Defines tasks. A *task* applies a suite to the program under test. A *suite* is a named test: a set of options, plus
-//! target values for the test's metrics.
+//! Defines tasks. A *task* runs one suite against the program under test. A *suite* is a named test, which consists of
+//! test options and targets for metrics such as latency.
 
 use std::path::Path;
 
@@ -14,8 +14,8 @@ use crate::suite::Suite;
 /// A suite together with the program under test.
 #[derive(Clone, Debug)]
 pub struct Task {
-    /// The suite. It has two kinds of target: `limits` come from Fly.io's challenge, and `goals` from the suite's
-    /// author.
+    /// The suite. Its targets are either `limits`, which Fly.io's challenge sets, or `goals`, which the suite's author
+    /// sets.
     pub suite: Suite,
     /// The suite's parsed options, together with the program and its arguments.
     pub config: TestConfig,
@@ -24,8 +24,8 @@ pub struct Task {
 }
 
 impl Task {
-    /// Creates a task that assesses `program` and stores no simulated runs. `workbench` provides the workloads and
-    /// faults that the suite's options can name.
+    /// Creates a task that assesses `program`. By default, the task does not save simulated runs to disk. The suite's
+    /// options refer to workloads and faults by name, and `workbench` resolves those names.
     ///
     /// # Errors
     ///
@@ -44,9 +44,9 @@ impl Task {
 
     /// Returns the task with `overrides` applied to the suite's options.
     pub fn with_overrides(mut self, overrides: TestConfig) -> Task {
-        // If the overrides add a fault that kills or pauses nodes, those nodes cannot answer requests. No program could
-        // then be as available as the suite requires. Remove that requirement, along with the targets for `Metric::Ok`
-        // (the fraction of successful operations).
+        // The overrides may add a fault that kills or pauses nodes. Those nodes cannot answer requests, so no program
+        // could meet the suite's availability requirement. Remove that requirement, along with the targets for
+        // `Metric::Ok` (the fraction of successful operations).
         if overrides.stops_nodes() && !self.config.stops_nodes() {
             self.config.availability = None;
             self.suite.limits.remove(&Metric::Ok);

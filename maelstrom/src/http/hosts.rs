@@ -1,8 +1,8 @@
 //! Validates the `Host` header for all of Eddy's servers.
 //!
 //! This check protects against DNS rebinding. In that attack, a web page in the user's browser makes its own domain
-//! name resolve to the user's computer. The page can then read the responses of a local server. Its requests still
-//! carry the attacker's domain in the `Host` header, so the server can reject them.
+//! name resolve to the user's computer. The page can then read the responses of a local server. But the page's requests
+//! still carry the attacker's domain in the `Host` header, so the server can reject them.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -21,8 +21,8 @@ pub(crate) enum Hosts {
     /// Accepts `localhost`, any IP address, and the given host name. Accepts any port, because a user who connects
     /// through a tunnel may use a different port.
     Local(String),
-    /// Accepts any host name. This is for a server that the user has exposed to other machines, which may reach it
-    /// under any name.
+    /// Accepts any host name. This is for a server that the user has exposed to other machines. Those machines may know
+    /// the server under any name.
     Any,
 }
 

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 
 use hyper::rt::ReadBufCursor;
 
-/// How long a client may take to read a response, or to send its next request. The timeout keeps idle connections from
-/// exhausting the connection limit.
+/// How long a client may take to read a response, or to send its next request. The server allows only a limited number
+/// of connections, so idle clients must not hold on to theirs.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a closing connection waits for the client to read the last response.
@@ -71,14 +71,14 @@ impl Socket {
                 self.stream.peek(&mut [0])?;
                 self.is_readable.set(true);
             } else {
-                // No input is needed, so wait until another thread wakes this one.
+                // The future is not waiting for input, so sleep until another thread calls the waker.
                 thread::park();
             }
         }
     }
 
-    /// Closes the connection. First reads and discards the remaining input for up to `CLOSE_TIMEOUT`, because closing a
-    /// socket with unread input could make the client lose the response.
+    /// Closes the connection. Closing a socket with unread input could make the client lose the response, so this
+    /// method first discards the remaining input for up to `CLOSE_TIMEOUT`.
     ///
     /// # Errors
     ///

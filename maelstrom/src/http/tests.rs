@@ -40,8 +40,8 @@ impl Site for EchoSite {
     }
 }
 
-/// An event source that decrements its count on each poll. It yields an event if the new count is even, returns
-/// `Pending` if the count is odd, and ends at zero.
+/// An event source that decrements its count on each poll. The stream ends when the count reaches zero. Until then, an
+/// even count yields an event, and an odd count yields `Pending`.
 struct Countdown(u8);
 
 impl Events for Countdown {
@@ -113,7 +113,7 @@ fn oversized_body_is_rejected_before_it_arrives() {
         assert_response(&send(address, head + "some of it"), status, "");
     }
     let chunked_head = "POST /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
-    // Nine chunks of 512 KiB exceed the 1 MiB limit on a request body.
+    // Send a body of 4.5 MiB, in nine chunks of 512 KiB. The server's limit is 1 MiB.
     let chunk = format!("{:x}\r\n{}\r\n", 1 << 19, "x".repeat(1 << 19));
     assert_response(
         &send(address, chunked_head.to_owned() + &chunk.repeat(9)),

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-/// How long a node is avoided after a request to it timed out.
+/// How long the balancer avoids a node after a timeout.
 const AVOID_DURATION: Duration = Duration::from_secs(5);
 
 /// A round-robin load balancer.
@@ -33,7 +33,7 @@ impl Balancer {
         candidates
     }
 
-    /// Records whether a node replied to a request or timed out.
+    /// Records the outcome of a request to a node. `has_replied` is `false` if the request timed out.
     pub fn record_outcome(&mut self, node: usize, has_replied: bool, now: Instant) {
         self.avoid_until[node] = (!has_replied).then(|| now + AVOID_DURATION);
     }
@@ -66,7 +66,7 @@ mod tests {
         assert_eq!(
             balancer.candidates(now, |node| node != 2).len(),
             3,
-            "all nodes timed out"
+            "nodes that timed out are still candidates"
         );
         let later = now + AVOID_DURATION;
         balancer.record_outcome(3, true, later);

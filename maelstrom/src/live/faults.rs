@@ -11,6 +11,7 @@ const DISPLAYED_FAULTS_MAX: usize = 100;
 /// Returns the most recently injected faults as a JSON array. Times are in microseconds since the start of the history.
 /// A fault's end time (`to`) is `null` while the fault is active.
 pub(super) fn to_json(faults: &Faults) -> Json {
+    // `Duration::MAX` is a placeholder for the end time of an active fault. It does not appear in the JSON.
     let mut intervals = faults.clone().intervals(Duration::MAX);
     intervals.sort_by_key(|fault| fault.index);
     let recent_faults = intervals
@@ -21,11 +22,13 @@ pub(super) fn to_json(faults: &Faults) -> Json {
         let mut entry = json!({
             "name": fault.name,
             "from": micros(fault.from),
+            // `repair` is `None` while the fault is active.
             "to": fault.repair.map(|_| micros(fault.to)),
-            // The nodes that the fault affects. This list is empty for a partition, whose cut links are listed under
-            // "blocked".
+            // The nodes that the fault affects. For a partition, this list is empty, and "blocked" lists the links that
+            // were cut.
             "nodes": if is_partition { &[][..] } else { &fault.nodes },
-            // A short label for the fault's location, such as `n1, n3`, or `n0, n1 | n2` for a partition.
+            // A short label that shows where the fault is. Examples are `n1, n3` for two nodes, and `n0, n1 | n2` for a
+            // partition.
             "place": fault.place,
         });
         if is_partition {

@@ -1,9 +1,8 @@
 //! Access control for a live cluster, which is a running cluster that accepts commands over HTTP. Only clients that
 //! know the cluster's URL may use it.
 //!
-//! Any web page that the user has open can send requests to localhost. The URL therefore contains a secret token. To
-//! prevent DNS rebinding, a request is rejected unless its `Host` header names this server. Cross-origin requests are
-//! also rejected.
+//! Any web page in the user's browser can send requests to localhost. The URL therefore contains a secret token. To
+//! prevent DNS rebinding, a request's `Host` header must name this server. Cross-origin requests are rejected.
 
 use std::net::SocketAddr;
 

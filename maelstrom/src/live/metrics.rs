@@ -59,6 +59,7 @@ impl Metrics {
         drop_old_entries(&mut self.recent_invocations, |at| *at < window_start);
         drop_old_entries(&mut self.recent_completions, |(at, _)| *at < window_start);
         drop_old_entries(&mut self.recent_messages, |(at, _)| *at < window_start);
+        // Early in a run, the window covers only the elapsed time. Its minimum length prevents a division by zero.
         let rate_window = RATE_WINDOW.min(now).max(MESSAGE_INTERVAL);
         let rate_window_start = now.saturating_sub(rate_window);
         let completions = self.recent_completions.iter().rev();

@@ -1,8 +1,9 @@
 //! A live cluster. While it runs, users can watch it, send it requests, and inject faults.
 //!
-//! A live cluster is an ordinary test run that accepts [commands](crate::steering) and reports its events. Commands
-//! come from the cluster's web page or from `curl`. The run's updates change the server's state, and an event stream
-//! carries the changes back to the page. Meanwhile, a checker computes a provisional verdict from the history so far.
+//! A live cluster is an ordinary test run that accepts [commands](crate::steering). An HTTP server receives the
+//! commands from the cluster's web page or from `curl`. The run reports its progress as *updates*. The server applies
+//! the updates to its own state, and streams the changes back to the page. Meanwhile, a checker computes a provisional
+//! verdict from the history so far.
 //!
 //! ```text
 //! page, curl → server → commands → run → updates → state → stream → page
@@ -45,7 +46,7 @@ use guard::Guard;
 use state::State;
 use stream::Stream;
 
-/// The interval between updates to the cluster's web page.
+/// How often the server applies the run's updates and refreshes the web page.
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The maximum time to wait for the open browser pages to receive the final update.
@@ -60,7 +61,7 @@ pub(crate) struct Live {
     commands: Sender<IssuedCommand>,
     /// The handle through which the run queues its updates for the server.
     pub reporter: Reporter,
-    /// The run's output directory and its wake function. This is unset until the run starts.
+    /// The run's output directory, and a function that wakes the run. Both are set when the run starts.
     run: OnceLock<(PathBuf, WakeFn)>,
     state: Mutex<State>,
     /// The stream of server-sent events to the open pages.
@@ -71,8 +72,8 @@ pub(crate) struct Live {
 type WakeFn = Box<dyn Fn() + Send + Sync>;
 
 impl Live {
-    /// Starts the server on localhost. Returns the cluster and an `InteractiveSteering`, from which the run reads the
-    /// user's commands.
+    /// Starts the server on localhost. Returns the cluster, and the `InteractiveSteering` that delivers the user's
+    /// commands to the run.
     ///
     /// # Errors
     ///

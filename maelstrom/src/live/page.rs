@@ -1,5 +1,5 @@
-//! The HTML skeleton of the page on which the user watches and controls a running cluster. JavaScript modules fill in
-//! the content.
+//! Renders the live page, which lets the user watch and control a running cluster. This module provides only the HTML
+//! skeleton. JavaScript modules fill in the content.
 
 use maud::{Markup, html};
 use serde_json::json;
@@ -29,8 +29,8 @@ pub(super) fn render_page(live: &Live) -> String {
     let data = json!({
         "nodes": live.settings.nodes,
         "requests": workload.requests(),
-        // Whether the workload has a `load` option, which sets the request rate as a fraction of the cluster's
-        // capacity. The `jobs` workload is an example.
+        // Whether the workload has a `load` option, as the `jobs` workload does. That option sets the request rate to a
+        // fraction of the cluster's capacity.
         "load": live.settings.options.iter().any(|(name, _)| name == "load"),
     });
     let content = html! {

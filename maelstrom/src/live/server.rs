@@ -7,7 +7,7 @@
 //! | `POST /nodes` with a message body | the reply from a running node, chosen in round-robin order |
 //! | `POST /commands` with a [`Command`] | whether the command was executed |
 //! | `GET /state` | the state of the cluster, as JSON |
-//! | `GET /events` | a stream of server-sent events with the state and any new events, ten times per second |
+//! | `GET /events` | the state and recent activity, as server-sent events (ten per second) |
 //! | `GET /nodes/n3/log` | the end of the node's standard error |
 //! | `GET /requests` | the request types of the workload's protocol |
 //! | `GET /schedule` | the commands so far, in the format of `eddy test --schedule` |
@@ -31,8 +31,8 @@ use eddy_bench::host::file_names;
 /// The number of bytes to show from the end of a node's log.
 const LOG_TAIL_BYTES: u64 = 64 * 1024;
 
-/// The maximum wall-clock time that an HTTP request waits for its outcome. The run has its own timeout for client
-/// requests, but that timeout uses the cluster's clock. If the user pauses that clock, the run's timeout never fires.
+/// How long an HTTP request waits for its outcome, in wall-clock time. Requests to nodes also time out on the cluster's
+/// clock. That alone is not enough, because the user can pause the cluster's clock.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Site for Arc<Live> {
@@ -120,7 +120,8 @@ impl Live {
             return Response::json_error(400, &reason);
         }
         let (response_sender, response_receiver) = channel();
-        // If the run no longer accepts commands, `response_sender` is dropped, and `recv_timeout` below fails.
+        // Sending fails if the run no longer accepts commands. That drops `response_sender`, so `recv_timeout` below
+        // reports the failure.
         let _ = self.commands.send(IssuedCommand {
             command,
             answer_to: Some(response_sender),
@@ -172,8 +173,8 @@ impl Live {
 /// Returns the ID of the last event that the browser has received. A reconnecting browser sends the ID in the
 /// `Last-Event-ID` header.
 ///
-/// The ID may also be in the query parameter `after`. All tabs of a browser share one event stream, which a single tab
-/// reads. When another tab takes over as the reader, it opens a new connection with `after`.
+/// The ID may also be in the query parameter `after`. Only one tab per browser reads the event stream, on behalf of all
+/// tabs. If another tab takes over, it opens a new connection and passes the ID in `after`.
 fn last_event_id(request: &Request<()>) -> Option<u64> {
     let id = request.headers().get("Last-Event-ID");
     let query = request.uri().query().unwrap_or_default();

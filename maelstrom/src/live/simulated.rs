@@ -47,7 +47,7 @@ pub(crate) struct PageData {
     #[serde(skip)]
     pub title: String,
     /// The initial parameters of the run. The user can change them, and the page sends them to the server whenever it
-    /// asks for a run. The page's script expects the name `question`.
+    /// asks for a run. The field is called `question` because the page's JavaScript expects that name.
     pub question: Json,
     /// The types of client request that the workload's protocol defines.
     pub requests: Vec<RequestSpec>,
@@ -60,7 +60,7 @@ pub(crate) struct PageData {
 type PendingRequest = (String, Sender<String>);
 
 struct Api {
-    /// Rejects HTTP requests that lack the secret token in the page's URL.
+    /// The page's URL contains a secret token. The guard rejects HTTP requests that do not include the token.
     guard: Guard,
     page: String,
     request_sender: Sender<PendingRequest>,
@@ -85,6 +85,7 @@ impl Site for Api {
 }
 
 impl Api {
+    /// Passes the request to the thread that computes runs, and waits for that thread's response.
     fn forward_request(&self, body: String) -> Response {
         let (response_sender, response_receiver) = channel();
         // A failed send needs no handling here. It drops `response_sender`, which makes the `recv` below fail.
@@ -96,8 +97,8 @@ impl Api {
     }
 }
 
-/// Serves a cluster's page on localhost until the user presses Ctrl-C. `handle_request` answers the page's requests for
-/// runs, and is called on the current thread.
+/// Serves a cluster's page on localhost until the user presses Ctrl-C. Whenever the page asks for a run,
+/// `handle_request` is called on the current thread. It takes the request's body and returns the response's body.
 ///
 /// # Errors
 ///
@@ -138,7 +139,7 @@ fn render_page(page_data: &PageData) -> String {
     render_player_page(&page_data.title, &nav, &data, "simulated.js", &MODULES)
 }
 
-/// An HTTP request from the page to compute a run. `seed` and `seconds` override the test's settings.
+/// The body of an HTTP request in which the page asks for a run. `seed` and `seconds` override the test's settings.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct RunRequest {
@@ -150,9 +151,9 @@ pub(crate) struct RunRequest {
     pub seconds: Option<u64>,
 }
 
-/// Serves an interactive simulation of Rust nodes in the browser. Users can inject faults at any point in simulated
-/// time, including the past, and watch the consequences. When the user presses Ctrl-C, this function saves the last run
-/// in the `store` directory and returns.
+/// Simulates a cluster of Rust nodes, and serves a web page for controlling it. The user can inject a fault at any
+/// point on the run's timeline, even at a point that has already played, and watch the consequences. When the user
+/// presses Ctrl-C, this function saves the last run in the `store` directory and returns.
 ///
 /// `test` is called to create a fresh test for each run.
 ///
@@ -215,8 +216,8 @@ pub(crate) struct RunParameters {
 }
 
 /// Serves an interactive cluster, starting with the run that `first_request` describes. `simulate` computes each run
-/// that the page requests, and must be deterministic. When the user presses Ctrl-C, returns the most recent run and its
-/// parameters. If `port` is 0, any free port is used.
+/// that the page requests, and must be deterministic. When the user presses Ctrl-C, this function returns the most
+/// recent run and its parameters. If `port` is 0, any free port is used.
 ///
 /// # Errors
 ///

@@ -1,5 +1,5 @@
-//! The state of a running cluster, as `eddy live` shows it on a web page. The run sends `Updates`, from which this
-//! module derives the state. The page receives the state as a stream of server-sent events.
+//! The state of a running cluster, as `eddy live` shows it on a web page. This module derives the state from the
+//! `Updates` that the test runner sends. The page receives the state as a stream of server-sent events.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -32,14 +32,15 @@ const MAX_MESSAGES_PER_EVENT: u64 = 150;
 pub(super) struct State {
     settings: Settings,
     workload: AnyWorkload,
-    /// The time at which the history of client operations started, in microseconds since the network started. It is
-    /// `None` until the history starts. Subtracting this offset converts a time in the message log to a time in the
-    /// history.
+    /// The start of the history of client operations, or `None` if the history has not started yet. Like all times in
+    /// the message log, it is in microseconds since the network started. Subtract this offset to convert such a time to
+    /// a time in the history.
     history_start_us: Option<i64>,
-    /// The run's latest clock report: the run's elapsed time, and the real time at which the report was made.
+    /// The latest report of the cluster's clock. It holds the run's elapsed time, and the real time of the report.
     clock_report: (Duration, Instant),
-    /// The time of the latest message or operation, which is a lower bound on the elapsed time. The bound matters while
-    /// the user has paused the cluster's clock, because the latest clock report may predate the pause.
+    /// The time of the latest message or operation. This time is a lower bound on the elapsed time. The bound is needed
+    /// while the cluster's clock is paused, because the clock may have advanced between its latest report and the
+    /// pause.
     latest_event_time: Duration,
     /// The speed of the cluster's clock relative to real time.
     pace: f64,
@@ -47,7 +48,7 @@ pub(super) struct State {
     pending_invocations: BTreeMap<Process, Operation>,
     metrics: Metrics,
     faults: Faults,
-    /// Infers the state of the nodes from the client operations.
+    /// Infers each node's state by observing the client operations.
     tracker: Box<dyn Tracker>,
     /// The state that each node most recently reported about itself.
     reported_states: BTreeMap<String, Json>,
@@ -56,7 +57,7 @@ pub(super) struct State {
     commands: Vec<ScheduledCommand>,
     /// Chooses the receiving node when the user sends a request without naming a node.
     pub balancer: Balancer,
-    /// The checker's provisional verdict. It includes the time up to which the history has been checked.
+    /// The checker's provisional verdict. The JSON also says how much of the history has been checked.
     pub verdict: Json,
     pub is_over: bool,
 }
@@ -135,7 +136,7 @@ impl State {
         }
         self.commands.extend(updates.commands);
         for NodeState { at_us, node, state } in updates.states {
-            // A reported state is always a JSON object.
+            // A reported state is always a JSON object, so parsing cannot fail.
             let state: Json = serde_json::from_str(&state).unwrap_or_default();
             self.reported_states
                 .insert(node, json!({ "at": at_us, "state": state }));
@@ -167,8 +168,8 @@ impl State {
                         self.metrics.record_message(time);
                     }
                 }
-                // Sampling never omits the request of a client operation. The page needs that request to find the
-                // operation's client and node.
+                // Always include a message that starts a client operation, regardless of sampling. The page needs that
+                // message to find the operation's client and node.
                 if id % changes.stride == 0 || operation.is_some() {
                     let body = shortened(body, MAX_TEXT_CHARS);
                     changes
@@ -210,7 +211,7 @@ impl State {
     }
 
     /// Converts an invocation or a completion to JSON. `invocation_index` is the history index of the operation's
-    /// invocation, which lets the page pair the two entries.
+    /// invocation. The page uses this index to match a completion to its invocation.
     fn operation_to_json(&self, operation: &Operation, invocation_index: usize) -> Json {
         let value = match operation.error.as_deref() {
             Some(error) => error.to_prose(),
@@ -254,7 +255,7 @@ impl State {
             let reported_state = self.reported_states.get(node);
             (
                 node.clone(),
-                // "knows" is what the tracker has inferred about the node, and "said" is what the node itself reported.
+                // The key `knows` holds the node's inferred state, and the key `said` holds its self-reported state.
                 json!({ "state": state, "knows": node_summary, "said": reported_state }),
             )
         });

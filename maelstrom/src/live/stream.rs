@@ -1,5 +1,5 @@
-//! The stream of server-sent events that updates the browser pages of a live run. Each event is serialized once, and
-//! all pages share the result.
+//! The stream of server-sent events for the browser pages that show a run in progress. Each page has its own *reader*.
+//! An event is serialized once, and all readers share the bytes.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use super::updates::now;
 use crate::http::{Bytes, Events};
 
-/// The maximum number of buffered events, which is enough for 30 seconds. A page that falls more than 30 seconds behind
-/// misses events.
+/// The maximum number of buffered events. The server sends 10 events per second, so a page misses events if it falls
+/// more than 30 seconds behind.
 const BUFFERED_EVENTS_MAX: usize = 300;
 
 /// How long the server keeps producing events after the last reader disconnects. A page that opens within this time can

@@ -1,5 +1,5 @@
-//! Infers each node's state from its replies to clients. The web page of a live cluster shows the result as a
-//! workload-specific summary, which is the first thing that users look at.
+//! Infers each node's state from its replies to clients. While a cluster runs, Eddy serves a web page about it. That
+//! page shows a workload-specific summary of each node's state.
 
 mod jobs;
 mod kv;
@@ -17,14 +17,14 @@ use crate::workload::Settings;
 /// A summary of a node's state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct NodeSummary {
-    /// How full the node's gauge is on the page, from 0 to 1. For most workloads, this is the fraction of the cluster's
-    /// data that the node has.
+    /// The web page draws a gauge for each node. This value says how full the gauge is, from 0 to 1. For most
+    /// workloads, it is the fraction of the cluster's data that the node has.
     #[serde(rename = "has")]
     pub fill_fraction: f64,
     /// The fraction of the cluster's data that is overdue: the node should have received it by now, but has not.
     #[serde(rename = "lacks")]
     pub missing_fraction: f64,
-    /// A label of one or two words.
+    /// A label of one or two words that describes the node's state.
     pub text: String,
 }
 
@@ -38,7 +38,7 @@ impl NodeSummary {
     }
 }
 
-/// A workload-specific table, such as register values or stock levels.
+/// A workload-specific table. For example, it may list register values or stock levels.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Table {
     pub title: String,
@@ -49,7 +49,7 @@ pub(super) struct Table {
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Row {
     pub cells: Vec<String>,
-    /// Whether the row shows a violation.
+    /// Whether the row shows a violation of the workload's guarantees.
     pub is_wrong: bool,
 }
 
@@ -64,7 +64,7 @@ impl Row {
 
 /// Infers the state of the nodes from client operations.
 pub(super) trait Tracker: Send {
-    /// Records the invocation of an operation on a node. `_f` is the operation's function, such as `read`.
+    /// Records the invocation of an operation on a node. `_f` is the operation's `:f` field, such as `read`.
     fn record_invocation(&mut self, _node: &str, _f: &str) {}
 
     /// Records the completion of an operation on a node.

@@ -16,7 +16,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 /// The events since the queue was last drained.
 #[derive(Default)]
 pub(super) struct Updates {
-    /// Lines of the message log.
+    /// Lines of the *message log*, which records every network message.
     pub messages: Vec<u8>,
     pub operations: Vec<Operation>,
     pub commands: Vec<ScheduledCommand>,
@@ -29,7 +29,7 @@ pub(super) struct Updates {
     pub clock: Option<(Duration, Instant)>,
 }
 
-/// The sending end of the queue. Clones share the same queue.
+/// A handle to the queue. Clones share the same queue.
 #[derive(Clone, Default)]
 pub(crate) struct Reporter(Arc<Mutex<Updates>>);
 
@@ -105,8 +105,8 @@ impl<W: Write> Write for MessageTee<W> {
         Ok(byte_count)
     }
 
-    /// Flushes the file at most once per `FLUSH_INTERVAL`. The message log flushes after every line, so that the line
-    /// appears on the web page immediately. The file is allowed to lag behind.
+    /// Flushes the file at most once per `FLUSH_INTERVAL`. The caller flushes after every line to get the line onto the
+    /// web page immediately. The page is updated from the queue, so the file is allowed to lag behind.
     fn flush(&mut self) -> io::Result<()> {
         let now = now();
         if now < self.flushed_at + FLUSH_INTERVAL {

@@ -14,8 +14,8 @@ use crate::workload::{AnyWorkload, Settings};
 /// The minimum time between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
-/// After each check, the thread pauses for at least the check's duration multiplied by this factor. This limits the CPU
-/// time spent on checking.
+/// The pause after a check lasts at least this many times as long as the check itself. This limits the CPU time spent
+/// on checking.
 const PAUSE_FACTOR: u32 = 20;
 
 /// The verdict for an unfinished history in which no anomaly has been found so far.
@@ -59,7 +59,7 @@ fn summary(results: &Results, history_end: Duration) -> Json {
     let explanation = results.reasons_so_far().filter(|_| is_invalid);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
     // The checker reports an error if it cannot analyze the history, for example because the same element was appended
-    // to a list twice. More operations cannot fix such an error, so the verdict is then "unknown".
+    // to a list twice. Such an error is permanent, so report "unknown" instead of `NO_ANOMALY_VERDICT`.
     let analysis = results.workload().to_edn();
     let checker_error = analysis.get("error").and_then(Value::as_str);
     let explanation = explanation.or(checker_error.map(str::to_owned));

@@ -1,8 +1,9 @@
 //! Chooses which of the user's programs to test for each challenge.
 //!
-//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A *candidate* is a file that
-//! Eddy found while searching for programs. A *node* is a candidate that is known to be a node program. An
-//! *unconfirmed* candidate may be a node program, but Eddy does not run it without the user's confirmation.
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. The letter in such a name
+//! identifies a *part* of the challenge. A *candidate* is a file that Eddy found while searching for programs. A *node*
+//! is a candidate that is known to be a node program. An *unconfirmed* candidate may be a node program, but Eddy does
+//! not run it without the user's confirmation.
 
 use std::cmp::Reverse;
 
@@ -34,11 +35,12 @@ impl Challenge {
 /// How well an executable matches a challenge. The variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum MatchQuality {
-    /// The executable's path mentions this part of the challenge, as `kafka-5b` does for 5b.
+    /// The executable's path mentions exactly this part, such as `kafka-5b` for challenge 5b.
     Part,
-    /// The executable's path mentions the challenge but no part, as `kafka` does.
+    /// The executable's path mentions the challenge but no part, such as `kafka` for challenge 5b.
     Challenge,
-    /// The executable's path mentions a later part. A solution to a later part usually solves the earlier parts too.
+    /// The executable's path mentions a later part, such as `kafka-5c` for challenge 5b. A solution to a later part
+    /// usually solves the earlier parts too.
     LaterPart(char),
     /// Eddy probed the executable by sending it the challenge's requests, and the executable answered them.
     PassedProbe,
@@ -73,8 +75,8 @@ impl Programs {
             .filter(move |candidate| candidate.kind == kind)
     }
 
-    /// Returns the unconfirmed files in the user's repository. Files that the configuration file `scorecard.toml`
-    /// already lists are omitted.
+    /// Returns the unconfirmed files in the user's repository. Omits any file that is already listed in the
+    /// configuration file, `scorecard.toml`.
     pub(super) fn unconfirmed_files(&self) -> impl Iterator<Item = &Candidate> {
         self.candidates_of_kind(Kind::Unconfirmed)
             .filter(|file| !file.is_external && !self.is_configured(file))
@@ -101,7 +103,8 @@ impl Programs {
         }
         let mut distinct_nodes: Vec<&Candidate> = Vec::new();
         for node in &best_matches {
-            // A file in the repository root shadows a file with the same stem in a subdirectory.
+            // A file in the repository root shadows a file of the same name in a subdirectory. For example,
+            // `maelstrom-echo` shadows `old/maelstrom-echo`.
             let is_shadowed = best_matches
                 .iter()
                 .any(|other| other.name.shadows(&node.name));
@@ -113,12 +116,13 @@ impl Programs {
         distinct_nodes
     }
 
-    /// Returns the node that was written for the closest earlier part of the challenge. The caller offers it as an
-    /// alternative to a node whose path mentions no part.
+    /// Returns the node for the closest earlier part of the challenge. The caller uses this method when the best match
+    /// is a node whose path mentions no part. The user is then offered both nodes.
     ///
-    /// For example, suppose that only `kafka` and `kafka-5b` exist. `kafka` may be the solution to 5a or the final
-    /// solution, so either program may be the best choice for 5c. If `kafka-5a` exists too, `kafka` is assumed to be
-    /// the final solution. This method therefore returns `None` if there is a node for part `a`.
+    /// For example, suppose that only `kafka` and `kafka-5b` exist. `kafka` could be the solution to 5a, or it could be
+    /// the final solution. Either program could therefore be the best choice for 5c. If `kafka-5a` exists too, `kafka`
+    /// is assumed to be the final solution, and no alternative is needed. This method therefore returns `None` if there
+    /// is a node for part `a`.
     fn earlier_part_node(&self, challenge: Challenge) -> Option<&Candidate> {
         let earlier_parts = || {
             self.candidates_of_kind(Kind::Node)
@@ -138,9 +142,9 @@ impl Programs {
         Some(node)
     }
 
-    /// Returns the unconfirmed files that may be the program for a challenge, most likely first. If the challenge
-    /// already has a node, a file must meet two extra conditions. It must match the challenge at least as well as that
-    /// node, and its contents must mention the challenge's request types.
+    /// Returns the unconfirmed files that might solve a challenge, most likely first. If a node already matches the
+    /// challenge, the criteria are stricter. A file must then match at least as well as that node, mention the
+    /// challenge's request types in its contents, and belong to the user's repository.
     pub(super) fn possible_nodes(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::for_suite(suite);
         let match_quality = |candidate: &Candidate| self.match_quality(candidate, challenge);

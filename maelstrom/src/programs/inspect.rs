@@ -1,4 +1,5 @@
-//! Decides whether a file is clearly a Maelstrom node program (a *node*), without running it.
+//! Inspects a file, without running it, to decide whether it is a Maelstrom node program (a *node*). Eddy, this
+//! project's test harness, uses the result to find programs to test.
 //!
 //! Running the wrong file can destroy data, whereas asking the user for confirmation takes only a few seconds. Any
 //! doubtful file is therefore classified as [`Kind::Unconfirmed`].
@@ -27,28 +28,27 @@ const SCRIPT_EXTENSIONS: [&str; 4] = ["py", "js", "rb", "sh"];
 const MAGIC_NUMBERS: [&[u8]; 4] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ"];
 
 /// A binary contains one of these strings if it was built with a known node library. The known libraries are
-/// Maelstrom's Go library, the `maelstrom-node` crate, the Glomers runtime, and the starter templates of Eddy (this
-/// test harness).
+/// Maelstrom's Go library, the `maelstrom-node` crate, the Glomers runtime, and Eddy's starter templates.
 const LIBRARY_MARKERS: [&str; 3] = [
     "github.com/jepsen-io/maelstrom/demo/go",
     "/maelstrom-node-0.",
     STATE_VARIABLE,
 ];
 
-/// The environment variable that the Glomers runtime and Eddy's starter templates read.
+/// The Glomers runtime and Eddy's starter templates both read this environment variable, so its name identifies them.
 const STATE_VARIABLE: &str = "EDDY_STATE";
 
-/// Strings from the Maelstrom protocol. A node's main file may not contain `in_reply_to`, because an imported module
-/// may set that field. The list therefore also includes reply types.
+/// Strings from the Maelstrom protocol. `in_reply_to` alone is not enough, because a node may leave that field to an
+/// imported module. The list therefore also includes reply types such as `echo_ok`.
 #[rustfmt::skip]
 const PROTOCOL_STRINGS: [&str; 8] = [
     "in_reply_to", "init_ok", "echo_ok", "generate_ok", "broadcast_ok", "add_ok", "send_ok", "txn_ok",
 ];
 
-/// One typical word from the requests of each Fly.io challenge, in order from challenge 1 to challenge 6.
+/// For each of Fly.io's challenges 1 to 6, a word that is typical of its requests.
 const REQUEST_WORDS: [&str; 6] = ["echo", "generate", "broadcast", "delta", "offsets", "txn"];
 
-/// Command-line options of a test harness.
+/// Command-line options of Maelstrom and Eddy. A script that passes them probably runs tests.
 const HARNESS_OPTIONS: [&str; 3] = ["--bin", "--node-count", "--time-limit"];
 
 /// Directories that usually contain maintenance scripts.
@@ -85,8 +85,8 @@ enum Format {
 /// Classifies a file and returns it as a `Candidate` (a possible node). Returns `None` if the file is not a program or
 /// cannot be read.
 ///
-/// `naming_path` is used only to infer which challenge the program solves. It is a relative path, and it may differ
-/// from the file's actual location.
+/// The words in `naming_path` suggest whether the program is a node, and which challenge it solves. This path is
+/// relative, and is never opened. For example, it may name the source directory of an installed program.
 pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
     let name = ProgramName::from_path(naming_path);
     let format = detect_format(file, &name)?;
@@ -135,7 +135,7 @@ fn detect_format(file: &Path, name: &ProgramName) -> Option<Format> {
         .next()
         .and_then(|line| line.strip_prefix("#!"))
     else {
-        // A file without a `#!` line is run by a shell, whatever language the file is written in.
+        // Without a `#!` line, even a Python file would be run by a shell, so its format is `Shell`.
         let is_script = extension.is_none_or(|extension| SCRIPT_EXTENSIONS.contains(&&*extension));
         return (is_script && name.confidence() > Confidence::Weak).then_some(Format::Shell);
     };
@@ -166,7 +166,8 @@ impl Contents {
     }
 
     /// Returns the numbers of the challenges that the file mentions. A file mentions a challenge if it contains that
-    /// challenge's word from `REQUEST_WORDS`. The list is empty if the file contains no protocol strings.
+    /// challenge's word from `REQUEST_WORDS`. Returns an empty list if the file contains none of the
+    /// `PROTOCOL_STRINGS`.
     fn mentioned_challenges(&self) -> Vec<u8> {
         if !self.contains_any(&PROTOCOL_STRINGS) {
             return Vec::new();
@@ -198,8 +199,8 @@ impl Contents {
                 line.split([' ', '\t', '='])
                     .any(|word| word == "test" || HARNESS_OPTIONS.contains(&word))
             }),
-            // Harness options alone do not make a script a tool, because many nodes quote their test command in a
-            // comment. The script must also lack protocol strings.
+            // Harness options alone do not make a script a tool, because many nodes have a comment that shows how to
+            // test them. The script must also lack protocol strings.
             Format::Script => {
                 self.contains_any(&HARNESS_OPTIONS) && !self.contains_any(&PROTOCOL_STRINGS)
             }

@@ -1,9 +1,9 @@
-//! Asks the user which program to test for a challenge when the choice is unclear, and saves the answers in
+//! If it is unclear which program solves a challenge, this module asks the user. It saves the answers in
 //! `scorecard.toml`.
 //!
-//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A *node* is a file that is
-//! known to be a node program. An *unconfirmed* file might be a node program. Eddy runs such a file only after the user
-//! has confirmed that it is a node.
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. In this module, a *node* is a
+//! file that is known to be a Maelstrom node program. An *unconfirmed* file might be such a program, but Eddy does not
+//! run it until the user confirms that it is one.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -38,7 +38,8 @@ impl Terminal<'_> {
         })
     }
 
-    /// Prints a heading and a numbered list of files. Returns the files that the user picks, up to `max_count`.
+    /// Prints a heading and a numbered list of files. The user may pick up to `max_count` of them. Returns the picked
+    /// files.
     fn pick_files<'c>(
         &mut self,
         heading: &str,
@@ -136,7 +137,8 @@ impl Programs {
     }
 
     /// Returns the unconfirmed files to ask the user about. Normally, these are the files that are likely to solve one
-    /// of the challenges. If there are no such files and no node matches any challenge, returns all unconfirmed files.
+    /// of the challenges. If there is no likely file, and also no matching node for any challenge, this method falls
+    /// back to all unconfirmed files.
     fn files_to_confirm(&self, suites: &[Suite]) -> Vec<&Candidate> {
         let mut files_to_confirm: Vec<&Candidate> = suites
             .iter()
@@ -156,9 +158,10 @@ impl Programs {
 
     /// Chooses a node for each challenge that needs an entry in `scorecard.toml`, and returns the text of that file.
     ///
-    /// A challenge needs an entry in two cases. If a challenge in `selected_suites` has several matching nodes, the
-    /// user is asked to pick one. If any challenge has a single match and the user has just confirmed that file, the
-    /// file is chosen without a question. `confirmed_paths` lists the newly confirmed files.
+    /// A challenge needs an entry in two cases:
+    /// - The challenge is in `selected_suites` and has several matching nodes. The user is asked to pick one.
+    /// - The challenge has a single matching node, which the user has just confirmed (see `confirmed_paths`). That node
+    ///   is chosen automatically, even if the challenge is not in `selected_suites`.
     fn choose_programs(
         &mut self,
         selected_suites: &[Suite],

@@ -77,7 +77,7 @@ fn resolve_command(command: &str, directory: &Path) -> Result<Program> {
         .then(|| on_path(Path::new(program)))
         .flatten();
     let path = installed_path.unwrap_or(local_path);
-    // This fails if the program cannot be run.
+    // Build a `Command` only to check that the program can be run.
     Command::new(&path, Vec::new())?;
     Ok(Program {
         path,
@@ -104,7 +104,7 @@ impl Program {
     /// `node_directory` is the directory in which the harness starts nodes, or `None` if that directory is unknown.
     ///
     /// If the program needs a different working directory, the result is a shell command that runs `cd` first. Such a
-    /// command works with every harness, and also as part of the replay commands that Eddy prints.
+    /// command works with both Eddy and Maelstrom, and also in the replay commands that Eddy prints.
     pub(crate) fn command_line_from(
         &self,
         node_directory: Option<&Path>,

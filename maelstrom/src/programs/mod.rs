@@ -1,11 +1,12 @@
-//! Finds the user's program for each of Fly.io's challenges, such as 3b. A challenge is represented by the `Suite` that
-//! tests it. A *node* is a program that speaks Maelstrom's protocol.
+//! Finds the user's program for each of Fly.io's challenges, such as 3b. In this module, a `Suite` represents a
+//! challenge. A *node* is a program that speaks Maelstrom's protocol.
 //!
-//! Eddy first looks for an entry in `scorecard.toml`. Next, it looks for a node whose path mentions the challenge.
-//! Finally, it *probes* the remaining nodes: it starts each node, sends it the challenge's requests, and checks the
-//! replies. If several programs match equally well, Eddy does not choose among them.
+//! Eddy first looks for an entry in the user's configuration file, `scorecard.toml`. Next, it looks for a node whose
+//! path mentions the challenge. Finally, it *probes* the remaining nodes: it starts each node, sends it the challenge's
+//! requests, and checks the replies. If several programs match equally well, Eddy leaves the choice to the user.
 //!
-//! If a file is not [clearly a node](inspect), Eddy runs it only with the user's consent.
+//! Eddy [inspects](inspect) each file before running it. If the file might not be a node, Eddy runs it only with the
+//! user's consent.
 
 mod choice;
 mod inspect;
@@ -59,7 +60,7 @@ impl From<&Candidate> for Program {
 /// The programs chosen for a list of challenges.
 #[derive(Debug)]
 pub(crate) struct Selection {
-    /// The program for each challenge, in the order of the challenges.
+    /// The program for each challenge, in the order of the challenges. An entry is `None` if no program was chosen.
     pub programs: Vec<Option<Program>>,
     /// Notes for the user. The string may be empty. The notes explain why some executables were not used, and suggest
     /// `scorecard.toml` entries for challenges that have several matching programs.
@@ -71,11 +72,11 @@ pub(crate) struct Programs {
     directory: PathBuf,
     /// The path of `scorecard.toml`, which need not exist.
     config_path: PathBuf,
-    /// The entries of `scorecard.toml`, by key.
+    /// The entries of `scorecard.toml`. Each key names one or more challenges.
     configured_programs: BTreeMap<String, Program>,
     candidates: Vec<Candidate>,
-    /// The result of probing each node. A result lists the challenges that the node implements (numbered 1 to 6), or
-    /// says why the node cannot run.
+    /// The result of probing each node. `Ok` lists the challenges that the node implements, by their number without the
+    /// letter (3 for 3a to 3e). `Err` says why the node cannot run.
     probe_results: BTreeMap<PathBuf, Result<Vec<u8>>>,
     /// How long a probed node may take to answer `init`, or `None` for the default.
     init_timeout: Option<Duration>,
@@ -83,7 +84,7 @@ pub(crate) struct Programs {
 
 impl Programs {
     /// Searches a directory for programs, and reads the configuration from `config_path`. If `config_path` is `None`,
-    /// the default is `scorecard.toml` in `directory`, and that file need not exist. `init_timeout` limits how long a
+    /// this function reads `scorecard.toml` in `directory`, if that file exists. `init_timeout` limits how long a
     /// probed node may take to answer `init`.
     ///
     /// # Errors
@@ -195,8 +196,8 @@ impl Programs {
         }
     }
 
-    /// Returns an error if a challenge has no node, but a file such as `maelstrom-echo` would match if it had execute
-    /// permission.
+    /// Returns an error if the only file for a challenge lacks execute permission. This check considers only files with
+    /// an unmistakable name, such as `maelstrom-echo`.
     fn check_permissions(&self, suites: &[Suite]) -> Result<()> {
         let non_executable_file = self
             .unconfigured_suites(suites)

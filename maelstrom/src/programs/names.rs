@@ -1,8 +1,8 @@
-//! Infers from a program's path which challenge the program solves. Typical paths are `bin/broadcast-d`,
+//! Uses a program's path to infer which challenge the program solves. Typical paths are `bin/broadcast-d`,
 //! `3a_broadcast.clj` and `ch5b/main`.
 //!
-//! Fly.io's challenges are numbered 1 to 6. Challenges 3, 5 and 6 have several parts, which are identified by letters,
-//! as in 3a.
+//! Fly.io's Gossip Glomers challenges are numbered 1 to 6. Challenges 3, 5 and 6 have several parts, which are
+//! identified by letters, as in 3a.
 
 use std::path::Path;
 
@@ -18,8 +18,8 @@ const WORKLOAD_WORDS: [(u8, &[&str]); 6] = [
 ];
 
 /// Names of Maelstrom workloads and tutorials that are not among Fly.io's challenges, written without `-` or `_`.
-/// Without this list, such programs could be mistaken for challenge solutions. For example, `pn-counter` contains a
-/// word from [`WORKLOAD_WORDS`], and `06/raft` contains a challenge number.
+/// Without this list, a program for such a workload could be mistaken for a solution to a challenge. For example,
+/// `pn-counter` contains a word from [`WORKLOAD_WORDS`], and `06/raft` contains a challenge number.
 const OTHER_WORKLOADS: [&str; 6] = ["pncount", "gset", "linkv", "listappend", "datomic", "raft"];
 
 /// Words from Fly.io's challenge titles that identify a part. Each tuple holds the challenge number, the word and the
@@ -48,7 +48,7 @@ const FILLER_WORDS: &[&str] = &[
 /// Words that refer to the whole series of challenges.
 const SERIES_NAMES: [&str; 2] = ["maelstrom", "glomers"];
 
-/// Words that precede a challenge number.
+/// Words that can precede a challenge number, as in `ch3`.
 const NUMBER_PREFIXES: [&str; 4] = ["challenge", "chall", "chal", "ch"];
 
 /// Generic program names. For a program with such a name, only its directory can identify the challenge.
@@ -79,7 +79,7 @@ pub(super) enum Confidence {
     /// The name matches a challenge, but could also belong to an unrelated program. Examples are `echo`, `kafka2` and
     /// `3a/main`.
     Plausible,
-    /// The name can only refer to a solution. Examples are `maelstrom-echo`, `3a-broadcast` and `ch3a`.
+    /// The name clearly belongs to a solution. Examples are `maelstrom-echo`, `3a-broadcast` and `ch3a`.
     Certain,
 }
 
@@ -121,7 +121,7 @@ impl ProgramName {
         }
     }
 
-    /// Returns whether the file stem or the extension contains any of `words`.
+    /// Returns whether any of `words` appears in the file stem or equals the extension.
     pub fn has_word(&self, words: &[&str]) -> bool {
         self.components[0].contains_any(words)
             || self
@@ -151,8 +151,8 @@ impl ProgramName {
     }
 
     /// Infers what the program is for. If the path contains both a workload name and a challenge number, the workload
-    /// name decides. The purpose is unknown if the path contains the workloads of two challenges, as
-    /// `kafka/target/debug/echo` does.
+    /// name takes precedence. The purpose is unknown if the path contains workload names from two different challenges,
+    /// as `kafka/target/debug/echo` does.
     pub fn purpose(&self) -> Purpose {
         let innermost_workload = self
             .components
@@ -285,8 +285,8 @@ impl Words {
         })
     }
 
-    /// Returns the challenge number if the name contains it as digits, as `3a-gossip`, `04` and `challenge_5` do.
-    /// Returns `None` if the digits probably mean something else, as in `03-cleanup` or `v2`.
+    /// Parses a challenge number from the digits in a name such as `3a-gossip`, `04` or `challenge_5`. Returns `None`
+    /// if the digits probably mean something else, as in `03-cleanup` or `v2`.
     fn challenge_from_digits(&self) -> Option<u8> {
         self.number_before_part_letter().or_else(|| {
             let is_prefix = |word: &str| {
@@ -305,8 +305,8 @@ impl Words {
         })
     }
 
-    /// Returns the part of challenge `number` that the words specify. They can contain either the part letter or a word
-    /// from the part's title.
+    /// Returns the part of challenge `number` that the words specify. A part is specified by its letter, or by a word
+    /// from its title.
     fn part(&self, number: u8) -> Option<char> {
         let words = &self.0;
         let letter = words.iter().enumerate().find_map(|(index, word)| {

@@ -1,5 +1,5 @@
 //! Formats the notes that `eddy scorecard` prints after it has chosen a program for each challenge. The notes explain
-//! why the other files were not used, and how the user can choose if several programs fit a challenge.
+//! why the other files were not used, and how to select a program when several fit the same challenge.
 //!
 //! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A suite is *unconfigured* if
 //! `scorecard.toml` has no entry for it. A *candidate* is a file that was considered as a program. A candidate is
@@ -85,8 +85,8 @@ impl Programs {
         let reason = match candidate.kind {
             Kind::Tool => "a build or test script",
             Kind::NotExecutable => "not executable; try chmod +x",
-            // An external file is in Go's `bin` directory, and may come from another repository. Mention it only if it
-            // could be the program for an unconfigured suite.
+            // An *external* file is a binary in Go's `bin` directory whose source is not in the user's repository. It
+            // may belong to another project. Mention it only if it could be the program for an unconfigured suite.
             Kind::Unconfirmed if candidate.is_external => {
                 self.unconfigured_suites(suites)
                     .find(|suite| is_among(self.possible_nodes(suite)))?;
@@ -123,10 +123,9 @@ impl Programs {
         }
         let options = [best_matches, possible_nodes].concat();
         let (best_option, alternatives) = options.split_first()?;
-        // Users may save these lines without reading them, so a doubtful entry is commented out. The entry for a
-        // confirmed node or an external file is never doubtful. For any other file, the evidence is whether the file
-        // mentions the requests of a challenge. The entry is doubtful if its file lacks this evidence, or if an
-        // alternative has such evidence too.
+        // Users may save the suggested entries without reading them, so a doubtful entry is commented out. A confirmed
+        // node or an external file is always trusted. Any other file is trusted if it is the only option that mentions
+        // the request types of a challenge.
         let alternative_has_evidence = alternatives
             .iter()
             .any(|other| !other.mentioned_challenges.is_empty());

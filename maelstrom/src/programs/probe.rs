@@ -17,7 +17,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// The default time limit for a program to start and answer `init`. Regular test runs have the same limit.
+/// The default time limit for a program to start and answer `init`. `eddy test` uses the same limit.
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time limit for a reply. In practice, this limit is reached only if the program ignores the request.
@@ -34,6 +34,7 @@ pub(super) fn implemented_challenges(
     init_timeout: Option<Duration>,
 ) -> Result<Vec<u8>> {
     let (init_timeout, start_time) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
+    // Start the program once on its own, to measure its startup time.
     Node::start(program, init_timeout)?;
     let probes = probes();
     // The probes run concurrently and slow each other down, especially if the program runs on a JVM and the machine is
@@ -89,7 +90,7 @@ fn probes() -> [Probe; 6] {
     ]
 }
 
-/// Returns whether a node answers a probe's requests. `timeout` applies to each request.
+/// Returns whether a node answers all of a probe's requests as expected. `timeout` applies to each request.
 fn passes_probe(mut node: Node, probe: Probe, timeout: Duration) -> bool {
     let mut reply = Value::Null;
     for (msg_id, request) in (2..).zip(probe.requests) {

@@ -11,7 +11,7 @@ use walkdir::{DirEntry, WalkDir};
 use super::inspect::{Kind, inspect};
 use super::names::{Confidence, ProgramName, Purpose};
 
-/// The maximum search depth, in path components. The deepest known layout is Gradle's, for example
+/// The maximum search depth, in path components. Of the known build tools, Gradle produces the deepest paths, such as
 /// `3a/app/build/install/app/bin/app`.
 const DEPTH_MAX: usize = 7;
 
@@ -39,12 +39,12 @@ pub(super) struct Candidate {
     pub purpose: Purpose,
     /// Whether the file is clearly a node, possibly a node, or something else.
     pub kind: Kind,
-    /// The numbers of the challenges whose request types occur as strings in the file. The list is empty if the file
-    /// contains no strings from Maelstrom's protocol, such as `init_ok`. This heuristic is unreliable, so it is used
-    /// only to make suggestions.
+    /// The challenges that the file seems to solve, identified by number. A challenge is listed if the file contains a
+    /// typical word from that challenge's requests, and also a string from Maelstrom's protocol, such as `init_ok`.
+    /// This heuristic is unreliable, so it is used only to make suggestions.
     pub mentioned_challenges: Vec<u8>,
-    /// Whether the file is in Go's `bin` directory and has no source in this repository. Such a file may belong to
-    /// another project.
+    /// Whether the file is in Go's `bin` directory and has no source code in the user's repository. Such a file may
+    /// belong to another project.
     pub is_external: bool,
     pub modified_at: SystemTime,
 }
@@ -115,9 +115,11 @@ pub(super) fn go_bin() -> Option<PathBuf> {
     Some(go_path.join("bin"))
 }
 
-/// Returns the candidates in `go_bin`. A program whose source is in the user's repository is classified like any other
-/// file. Any other program is included only if it looks like a node, and is marked as unconfirmed. Eddy asks the user
-/// before it runs an unconfirmed program. `sources` is the result of `go_sources`.
+/// Returns the candidates in `go_bin`. `sources` is the result of `go_sources`.
+///
+/// If a program's source code is in the user's repository, the program is classified in the usual way. Otherwise it is
+/// included only if it looks like a node, and it is marked as unconfirmed. Eddy asks the user before it runs an
+/// unconfirmed program.
 fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
     let candidate = |file: PathBuf| {
         let path = go_bin.join(&file);
@@ -126,12 +128,12 @@ fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) 
             .unwrap_or_else(|| path.clone())
             .display()
             .to_string();
-        // `inspect` infers the challenge from its last argument. If the program has exactly one source directory,
-        // include that directory in the argument.
+        // The last argument of `inspect` is the path from which it infers the challenge. If the program has exactly one
+        // source directory, prepend that directory, because the directory's name may identify the challenge.
         match sources.get(&file).map(Vec::as_slice) {
             Some([directory]) => inspect(&path, display_path, &directory.join(&file)),
             Some(_) => inspect(&path, display_path, &file),
-            // The name suggests that the program is unrelated to any challenge.
+            // The repository has no source code for the program, and its name seems unrelated to any challenge.
             None if ProgramName::from_path(&file).confidence() == Confidence::Weak => None,
             None => inspect(&path, display_path, &file)
                 .filter(|candidate| candidate.kind == Kind::Node)

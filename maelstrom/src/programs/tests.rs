@@ -8,8 +8,8 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// The contents of a fake binary that looks like a node written without a Maelstrom library. It starts with `MZ`, one
-/// of the magic numbers that Eddy uses to recognize binaries.
+/// The contents of a fake binary. It looks like a node that does not use a Maelstrom library. It starts with `MZ`, one
+/// of the magic numbers by which Eddy recognizes binaries.
 const PLAIN_BINARY: &str = "MZ in_reply_to echo broadcast offsets";
 
 /// The contents of a fake binary that looks as if it was built with Maelstrom's Go library.
@@ -232,7 +232,7 @@ fn file_confirmed_by_the_user_is_tried_and_remembered() {
         ("kafka.sh*", MARKER_SCRIPT),
         ("3e*", PLAIN_BINARY),
     ]);
-    // The answers `y` and `3` are invalid. The answer `2` confirms that `worker` is a node.
+    // Eddy lists two files and asks which of them are nodes. `y` and `3` are invalid answers, and `2` selects `worker`.
     let (selection, terminal_output) = select_interactively(&directory, "y\n3\n2\n");
     assert!(
         terminal_output.contains("  1  kafka.sh\n  2  worker\n"),
@@ -319,6 +319,8 @@ fn user_must_choose_between_equally_good_programs() {
     );
 }
 
+/// For challenge 5c, `kafka` and `kafka-5b` are equally good matches. If 5a and 5b both have their own programs, only
+/// 5c is left for `kafka`, so `kafka` wins.
 #[test]
 fn unnumbered_program_ties_with_the_program_for_an_earlier_part() {
     let ambiguous_selection = select(&create_binaries(&["kafka*", "kafka-5b*"])).unwrap();

@@ -1,5 +1,5 @@
-//! A catalog of the anomalies that checkers report. Each entry has the anomaly's meaning, the mistake that usually
-//! causes it, and an example.
+//! A catalog of the anomalies that checkers report. For each anomaly, the catalog gives the meaning, the usual cause
+//! and an example.
 //!
 //! The catalog is parsed from `docs/anomalies.md`. It is shown in three places: on the page `anomalies.html`, below the
 //! explanation of a failed run, and in the terminal (see [`format_as_text`]).
@@ -15,7 +15,7 @@ use super::page;
 static GROUPS: LazyLock<Vec<Group>> =
     LazyLock::new(|| parse_groups(include_str!("../../docs/anomalies.md")));
 
-/// In `docs/anomalies.md`, this prefix starts the paragraph about the mistake that usually causes an anomaly.
+/// The prefix that marks an anomaly's usual cause in `docs/anomalies.md`.
 const MISTAKE_PREFIX: &str = "Usual mistake: ";
 
 /// An anomaly that a checker can report.
@@ -64,7 +64,7 @@ fn split_heading(heading: &'static str) -> (&'static str, Vec<&'static str>) {
 }
 
 impl Group {
-    /// Returns the HTML `id` of an anomaly's section on the page.
+    /// Returns the HTML `id` of an anomaly's section in `anomalies.html`.
     fn element_id(&self, anomaly: &Anomaly) -> String {
         match self.workloads.first() {
             Some(workload) => format!("{workload}-{}", anomaly.name()),
@@ -94,7 +94,7 @@ impl Anomaly {
     }
 }
 
-/// Looks up an anomaly by name among the anomalies of `workload`. Returns the HTML `id` of its section on the page, and
+/// Looks up an anomaly of `workload` by name. Returns the HTML `id` of the anomaly's section in `anomalies.html`, and
 /// the anomaly itself.
 pub(super) fn find_by_name(workload: &str, name: &str) -> Option<(String, &'static Anomaly)> {
     let applies_to_workload =

@@ -52,8 +52,8 @@ impl Browser {
         full_path.starts_with(&self.root).then_some(full_path)
     }
 
-    /// Renders a directory listing, and shows the directory's plots inline. Some runs, such as Maelstrom's, have no
-    /// `index.html` and get this listing instead. For those runs, the listing also shows the description and the
+    /// Renders a listing of a directory that has no `index.html`, and shows the directory's plots inline. If the
+    /// directory holds a run (for example, one that Maelstrom wrote), the listing also shows the run's description and
     /// outcome.
     fn render_directory(&self, full_path: &Path, relative_path: &str) -> Result<Response> {
         let mut names = Vec::new();
@@ -83,8 +83,8 @@ impl Browser {
         ))
     }
 
-    /// Renders a comparison of two runs. The query parameters `a` and `b` hold the paths of the runs, as in
-    /// `a=echo/TIME&b=echo/TIME`.
+    /// Renders a comparison of two runs. The query parameters `a` and `b` hold the paths of the runs, relative to the
+    /// store.
     fn compare(&self, query: &str) -> Response {
         let run_from_parameter = |name: &str| {
             let mut parameters = query.split('&').filter_map(|pair| pair.split_once('='));
@@ -123,6 +123,7 @@ impl Site for Browser {
         let runs = || self.run_cache.read_all(&self.root);
         match relative_path {
             "compare" => return self.compare(request.uri().query().unwrap_or_default()),
+            // The next two pages are for grading. They show each student's best result for each official Fly.io test.
             "students" => {
                 let content = students::render(&runs(), official_tests());
                 return page_response("Students", students::STYLE, &page::home_link(), &content);
@@ -136,9 +137,9 @@ impl Site for Browser {
         let Some(full_path) = self.resolve_path(relative_path) else {
             return Response::text_error(404, "There is no such page.");
         };
-        // A run's page reaches the list of runs through the link `../../`. For Eddy's runs, that link leads to the
-        // store's root. For Maelstrom's runs, it leads to `MAELSTROM_STORE`. Both directories must therefore show the
-        // list.
+        // Each run's page uses `../../` as its link to the list of runs. For Eddy's runs, that link leads to the
+        // store's root. For Maelstrom's runs, it leads to the subdirectory `MAELSTROM_STORE`. Both directories must
+        // therefore show the list.
         if full_path == self.root || full_path == self.root.join(MAELSTROM_STORE) {
             return page_response("Runs", list::STYLE, &html! {}, &list::render(&runs()));
         }

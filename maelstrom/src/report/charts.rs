@@ -65,7 +65,7 @@ fn draw_line_chart(
         let plot_series = Series {
             name: line.name.clone(),
             color: COLORS[index % COLORS.len()],
-            // The shape index becomes nonzero once all colors have been used. `draw_curve` then draws a dashed line, so
+            // Colors repeat if there are many lines. `draw_curve` draws a dashed line if `shape_index` is nonzero, so
             // that lines of the same color can be told apart.
             shape_index: index / COLORS.len(),
             points,
@@ -82,8 +82,8 @@ fn draw_line_chart(
     Some(plot.finish())
 }
 
-/// Returns the words that the labels of all marks have in common. A *mark* highlights an event on the time axis, and
-/// the legend uses the common words to describe all marks at once.
+/// Returns the words that appear in every mark's label. A *mark* highlights an event on the time axis. The legend uses
+/// these words to describe all marks at once.
 fn common_words(marks: &[chart::Mark]) -> String {
     let is_common = |word: &&str| {
         let mut labels = marks.iter().map(|mark| &mark.label);
@@ -104,7 +104,7 @@ fn draw_span_chart(
     if spans.is_empty() {
         return None;
     }
-    // Rows are sorted by the length of their name first, so that `n9` comes before `n10`.
+    // Sort the rows by name length and then by name, so that `n9` comes before `n10`.
     let mut spans_by_row: BTreeMap<(usize, &str), Vec<&Span>> = BTreeMap::new();
     for span in spans {
         spans_by_row
@@ -128,7 +128,7 @@ fn draw_span_chart(
     }
     for (index, ((_, name), spans)) in spans_by_row.iter().enumerate() {
         let y = TOP + ROW_HEIGHT * index as f64;
-        // The CSS class "end" right-aligns text. Further down, "mid" centers it.
+        // The first argument is a CSS class. The class "end" right-aligns the text.
         svg.text("end", (LEFT - 8.0, y + 16.0), name);
         svg.line("grid", (LEFT, y + ROW_HEIGHT), (RIGHT, y + ROW_HEIGHT));
         for span in spans {
@@ -192,7 +192,7 @@ mod tests {
             1,
             "in the legend: {text}"
         );
-        // The line reaches the right edge of the plot area, at x = 812.
+        // The line reaches the right edge of the plot area, which is at x = 812 in a line chart.
         assert!(text.contains("L812 "), "{text}");
     }
 

@@ -25,11 +25,11 @@ const QUANTILES: [(&str, f64); 4] = [
     ("max", 1.0),
 ];
 
-/// The total width of the values on one line of text output, in characters. Values that do not fit are truncated. The
-/// HTML page has no such limit.
+/// The maximum combined width of all values on one line of text output, in characters. Values that do not fit are
+/// truncated. The HTML page has no such limit.
 const MAX_VALUE_CHARS: usize = 72;
 
-/// The minimum width of a cell in characters, regardless of the number of runs.
+/// A cell is never truncated to fewer characters than this, no matter how many runs share the line.
 const MIN_CELL_CHARS: usize = 22;
 
 /// A note for the latency section. The configured network latency applies only to messages between nodes, and this note
@@ -64,8 +64,8 @@ pub struct ComparedRow {
     pub name: String,
     /// The value in each run, or `–` if a run has none.
     pub values: Vec<String>,
-    /// The change from the first run's value to each run's value, such as `+5.0 %`. The string is empty for the first
-    /// run and for non-numeric values.
+    /// Each run's change relative to the first run, such as `+5.0 %`. The string is empty for the first run and for
+    /// non-numeric values.
     pub changes: Vec<String>,
 }
 
@@ -92,6 +92,7 @@ impl ComparedRun {
         })
     }
 
+    /// Returns the parameters of the run, if they were stored.
     fn record(&self) -> Option<&RunRecord> {
         self.stored.record.as_ref()
     }
@@ -99,8 +100,8 @@ impl ComparedRun {
     /// Returns an assessment, such as "solved", for each challenge that the run matches. A run matches a challenge if
     /// it has the options of that challenge's official test.
     ///
-    /// If the run matches no challenge, the result is normally `None`. It is "not solved" if one of the run's warnings
-    /// proves a bug.
+    /// A run that matches no challenge is still assessed as "not solved" if one of its warnings proves a bug. Otherwise
+    /// such a run has no assessment.
     fn assessment(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         let challenge_assessments = self
@@ -115,8 +116,8 @@ impl ComparedRun {
         challenge_assessments.or(result.bug_warning().map(|_| "not solved".to_owned()))
     }
 
-    /// Describes what went wrong in the run. This is normally the explanation of a verdict other than `valid`. If the
-    /// verdict is `valid` but the run still revealed a bug, it is a description of that bug.
+    /// Describes what went wrong in the run. Normally, returns the checker's explanation of why the verdict is not
+    /// `valid`. If the verdict is `valid` but the run still revealed a bug, returns a description of that bug.
     fn explanation(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         result.explanation.clone().or_else(|| result.bug_reason())
@@ -426,7 +427,8 @@ fn metric_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
 fn latency_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     let operations = runs.iter().flat_map(|run| run.history.clients());
     let functions: BTreeSet<&str> = operations.map(|operation| &*operation.f).collect();
-    // `None` stands for all operations together. That group is redundant if there is only one kind of operation.
+    // Each group is `Some(function)` for one kind of operation, or `None` for all operations together. Omit the `None`
+    // group if there is only one kind of operation.
     let overall_group = (functions.len() != 1).then_some(None);
     let groups = overall_group
         .into_iter()

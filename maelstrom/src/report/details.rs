@@ -30,7 +30,7 @@ pub(super) fn write(directory: &Path, history: &History, results: &Results) -> R
         return Ok(());
     };
     let mut results_by_key: Vec<(&Value, &Value)> = results_by_key.iter().collect();
-    // Sort the valid keys last, so that they are the first to be omitted.
+    // Move the keys that passed the check to the end, so that `truncate` drops them first.
     results_by_key
         .sort_by_key(|(_, key_results)| Verdict::of_results(key_results) == Verdict::Valid);
     results_by_key.truncate(MAX_KEYS);
@@ -51,7 +51,7 @@ fn write_file(directory: &Path, name: &str, text: &str) -> Result<()> {
     result.with_context(|| format!("{}", path.display()))
 }
 
-/// The client operations, grouped by key. Nemesis operations (faults) have no key, so they are grouped under `None`.
+/// A history's operations, grouped by key. Nemesis operations (faults) have no key, so they are grouped under `None`.
 type OperationsByKey<'a> = BTreeMap<Option<&'a Value>, Vec<&'a Operation>>;
 
 fn group_by_key(history: &History) -> OperationsByKey<'_> {

@@ -8,7 +8,7 @@ use crate::history::quantile;
 /// The number of bins in a histogram.
 const BIN_COUNT: usize = 48;
 
-/// The number of points on a distribution curve.
+/// The approximate maximum number of points on a distribution curve.
 const CURVE_POINTS: usize = 400;
 
 /// The x-axis is logarithmic if the largest sample is more than this many times the smallest positive sample.
@@ -74,8 +74,8 @@ fn cumulative_distribution(sorted_samples: &[f64]) -> Vec<(f64, f64)> {
         .collect()
 }
 
-/// Counts the samples in [`BIN_COUNT`] bins of equal width on the axis, and returns the left edge and the height of
-/// each bar. The counts are scaled so that the tallest bar is half the height of the plot.
+/// Divides the x-axis into [`BIN_COUNT`] equally wide bins, and counts the samples in each bin. Returns the left edge
+/// and the height of each bar. The counts are scaled so that the tallest bar is half the height of the plot.
 fn histogram(sorted_samples: &[f64], scale: Scale) -> Vec<(f64, f64)> {
     let mut counts = [0usize; BIN_COUNT];
     for &sample in sorted_samples {
@@ -121,7 +121,8 @@ mod tests {
         else {
             panic!("the chart is a distribution");
         };
-        // The samples are latencies in milliseconds. Only the 5 ms read overlaps the kill.
+        // The samples are latencies in milliseconds. The 2 ms read ends before n1 is killed, and the 5 ms read begins
+        // while n1 is down.
         assert_eq!(groups[0].samples, [2.0]);
         assert_eq!(groups[1].samples, [5.0]);
     }

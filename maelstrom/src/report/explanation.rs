@@ -57,8 +57,8 @@ pub(super) fn render_figure(explanation: &Explanation, links: &Links<'_>) -> Mar
     }
 }
 
-/// Renders an explanation's diagram without buttons or a list of events. A page uses this form for every anomaly except
-/// the main one.
+/// Renders an explanation's diagram without buttons or a list of events. A page renders its main anomaly with
+/// `render_figure`, and any other anomalies with this function.
 pub(super) fn render_static_diagram(explanation: &Explanation) -> Markup {
     html! { div.story { (render_layouts(explanation)) } }
 }

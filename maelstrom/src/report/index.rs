@@ -1,7 +1,8 @@
 //! Renders a run's index page. The page shows the verdict, the reason for the verdict, and the metrics. It also links
 //! to the run's other files.
 //!
-//! If Eddy has diagnosed an anomaly, the page starts with that diagnosis, which is called the *main explanation*.
+//! If Eddy has diagnosed an anomaly, the page starts with an explanation of that anomaly (`Results::diagnosis`). This
+//! module calls it the *main explanation*.
 
 mod adversary;
 mod unsuccessful;
@@ -28,7 +29,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 .meaning { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: 0 2.5rem; }
 .meaning h2 { font-size: 1rem; margin: .4rem 0 0; } .meaning p { margin: .1rem 0 .6rem; }";
 
-/// The maximum number of diagrams for anomalies that the main explanation does not cover.
+/// The maximum number of diagrams in addition to the diagram of the main explanation.
 const MAX_EXTRA_DIAGRAMS: usize = 5;
 
 /// The files that may be in a run's directory, with their descriptions.
@@ -115,18 +116,19 @@ pub(super) fn render_page(
     page::render(&title, STYLE, &nav, &content)
 }
 
+/// Renders the reason why the run aborted (`summary.failure`), or else the problems that the checkers reported.
 fn render_failure_reason(
     summary: &RunSummary<'_>,
     results: Option<&Results>,
     links: &Links<'_>,
 ) -> Markup {
     let failure = summary.failure.map(|failure| format!("{failure:#}"));
-    // The top of the page already describes the main explanation's anomaly, so this section does not repeat it.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
     let explained_anomaly = results
         .and_then(Results::diagnosis)
         .map(|main_explanation| &*main_explanation.anomaly);
-    // A *term* is an entry in the glossary of anomalies, `anomalies.html`.
+    // A *term* is an entry in the glossary of anomalies, `anomalies.html`. Skip the term for the main explanation's
+    // anomaly, because the top of the page already defines it.
     let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
     let terms = terms.filter(|term| Some(&**term) != explained_anomaly);
     let terms: Vec<_> = terms
@@ -181,8 +183,7 @@ fn render_definition(workload: &str, anomaly: &str) -> Markup {
     }
 }
 
-/// Renders a diagram for each anomaly that the main explanation does not cover. Such a diagram may show a dependency
-/// cycle, for example.
+/// Renders a diagram for each anomaly that the main explanation does not cover.
 fn render_other_anomalies(results: &Results, history: &History) -> Markup {
     let other_anomalies = Explanation::for_other_anomalies(results, history);
     html! {

@@ -1,8 +1,9 @@
 //! Draws `messages.svg`, a Lamport diagram of the first messages in a run.
 //!
-//! The file exists because Maelstrom's tutorials refer to it. Each endpoint (a client, node or service) has a vertical
-//! line called a *lane*, and each event (a send or a receive) has a row. The diagram therefore shows the order of
-//! events, but not the time between them.
+//! Maelstrom's tutorials refer to that file, so this harness writes it too.
+//!
+//! Each endpoint (a client, node or service) has a vertical line called a *lane*, and each event (a send or a receive)
+//! has a row. The diagram therefore shows the order of events, but not the time between them.
 
 use std::collections::BTreeSet;
 
@@ -94,7 +95,8 @@ pub(super) fn draw_diagram(table: &MessageTable) -> String {
 struct Layout {
     /// The endpoints from left to right: clients, nodes, services.
     endpoints: Vec<usize>,
-    /// The send row and the receive row of each message. Both rows are the same if the message was not received.
+    /// For each message, `[send row, receive row]`. If the message was not received, the receive row equals the send
+    /// row.
     message_rows: Vec<[usize; 2]>,
     row_count: usize,
 }
@@ -229,7 +231,8 @@ mod tests {
 
     #[test]
     fn diagram_has_an_arrow_per_message_and_links_to_the_player() {
-        // A line with a body records a send. A short line records that the message was received or dropped.
+        // Each line starts with a timestamp and a message ID. A line with a body records a send. A line without a body
+        // records that the message was received or dropped.
         let log = r#"[1,0,"c0","n1",null,{"type":"init"}]
 [2,1,"c3","n1",0,{"type":"write","value":"</svg>"}]
 [2,1]
@@ -246,8 +249,8 @@ mod tests {
         };
         assert_eq!(attributes("g", "class"), ["client", "lost", "error"]);
         assert_eq!(attributes("a", "href"), ["messages.html"]);
-        // The arrows of the two received messages end in rows 1 and 4, at y = 124 and y = 184. The lost message ends in
-        // a cross instead of an arrowhead.
+        // The two received messages have arrowheads in row 1 (y = 124) and row 4 (y = 184). The lost message ends in a
+        // cross instead of an arrowhead.
         let arrowheads = attributes("path", "d");
         assert!(
             arrowheads.len() == 2

@@ -21,11 +21,11 @@ const QUANTILES: [(f64, &str); 4] = [
 /// windows for short runs.
 const MAELSTROM_WINDOW_SECONDS: f64 = 30.0;
 
-/// The minimum and maximum of the target number of windows. The target is the run's operation count divided by
-/// `TARGET_OPERATIONS_PER_WINDOW`, clamped to this range.
+/// The bounds on the target number of windows. The target is the run's operation count divided by
+/// `TARGET_OPERATIONS_PER_WINDOW`, clamped to these bounds.
 const TARGET_WINDOWS_RANGE: (f64, f64) = (5.0, 20.0);
-/// The hard limit on the number of windows. A long run has more windows than the target, because each window normally
-/// covers at most 30 s. If the run would exceed this limit, its windows are made longer instead.
+/// The hard limit on the number of windows. A window normally covers at most 30 s, so a long run can have many more
+/// windows than the target. To stay within this limit, a very long run uses windows longer than 30 s.
 const MAX_WINDOWS: f64 = 2000.0;
 
 /// The number of operations that a window should contain on average.
@@ -65,8 +65,8 @@ impl<'a> Timings<'a> {
         }
     }
 
-    /// Groups the operations by function and outcome. Returns each group with a plot series for it. The series has a
-    /// name and a style, and the caller adds the points.
+    /// Groups the operations by function and outcome. Returns a plot series and the timings for each group. The series
+    /// has only a name and a style, and the caller adds the points.
     pub fn by_function_and_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
         let series = OUTCOMES.into_iter().flat_map(|(outcome, color)| {
             let functions = self.by_function.iter().enumerate();
@@ -154,8 +154,8 @@ fn latencies_by_window(timings: &[Timing], window_secs: f64) -> Vec<(f64, Vec<f6
     windows.collect()
 }
 
-/// Returns the window length in seconds. `maelstrom_window_secs` is the default. The result is shorter if the run would
-/// otherwise have too few windows, and longer if it would have too many.
+/// Returns the window length in seconds. The result is normally `default_window_secs`. It is shorter if the run would
+/// otherwise have too few windows, and longer if the run would have too many.
 pub(super) fn window_seconds(timings: &Timings<'_>, maelstrom_window_secs: f64) -> f64 {
     let operation_count: usize = timings.by_function.values().map(Vec::len).sum();
     window_length(

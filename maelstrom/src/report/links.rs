@@ -10,7 +10,8 @@ use crate::check::references::{Part, parts};
 use crate::history::History;
 use crate::report::MessageTable;
 
-/// A link to a time opens an interval that extends this many seconds before and after that time.
+/// When the user clicks a time, `messages.html` shows a window around that time. The window extends this many seconds
+/// in each direction.
 const MARGIN_SECONDS: f64 = 0.05;
 
 /// The data that is needed to link to a run's operations, nodes and times.
@@ -18,9 +19,9 @@ pub(super) struct Links<'a> {
     history: &'a History,
     /// The run's messages, or `None` if they were not recorded.
     table: Option<&'a MessageTable>,
-    /// For each client process in the history, the last node that the process contacted, if known.
+    /// Maps each client process in the history to the last node that it contacted, if that node is known.
     pub node_by_process: BTreeMap<u64, &'a str>,
-    /// For each client process in the history, its name on the network (such as `c3`), if known.
+    /// Maps each client process in the history to its network name (such as `c3`), if that name is known.
     pub client_by_process: BTreeMap<u64, &'a str>,
 }
 

@@ -11,15 +11,15 @@ use crate::check::{self, Results, Verdict};
 use crate::history::History;
 use crate::workload::Workload;
 
-/// The file names that both Maelstrom and Eddy use. Before Eddy writes its files, it adds the prefix `maelstrom-` to
-/// the names of Maelstrom's files.
+/// Both Maelstrom and Eddy write files with these names. To avoid overwriting Maelstrom's files, Eddy first renames
+/// them by adding the prefix `maelstrom-`.
 const CONFLICTING_FILE_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 
 /// Rechecks the history of a Maelstrom run with Eddy's checker, and writes the report into the run's directory.
-/// `warnings` are the run's warnings, which the report shows.
+/// The report includes `warnings`.
 ///
-/// Returns the checker's results and a list of problems. The results are `None` if the run aborted. The list has one
-/// message for each page of the report that could not be written.
+/// Returns the checker's results and a list of error messages. The results are `None` if the run aborted. The list has
+/// one message for each page that could not be written.
 ///
 /// # Errors
 ///

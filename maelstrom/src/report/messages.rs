@@ -21,9 +21,8 @@ const MODULES: [Module; 26] = files! {
         "span.js" "steering.js" "surface.js" "timebar.js" "units.js" "unpack.js";
 };
 
-/// Renders a page that contains the player. `data` is the markup that embeds the run's data. `entry_module` names the
-/// JavaScript module that starts the player, and `extra_modules` lists the modules that the page needs in addition to
-/// `MODULES`.
+/// Renders a page that contains the player. `data` is the markup that embeds the run's data. `entry_module` is the name
+/// of the JavaScript module that starts the player. The page includes `MODULES` and `extra_modules`.
 pub(crate) fn render_player_page(
     title: &str,
     nav: &Markup,
@@ -42,6 +41,7 @@ pub(crate) fn render_player_page(
 
 /// Renders a run's `messages.html`.
 pub(super) fn render_page(workload: &str, recording: &Recording<'_>) -> String {
+    // `bodies` holds the message bodies, and `columns` holds the rest of the data. Both are base64-encoded.
     let [columns, bodies] = recording.packed();
     let data = html! {
         script #data type="application/octet-stream" { (PreEscaped(columns)) }

@@ -1,8 +1,7 @@
 //! Writes the reports of a run.
 //!
 //! Eddy saves runs in a directory called the *store*. Each run has its own subdirectory there, a [`RunDirectory`],
-//! which holds the run's history, messages and results. This module adds the following pages and images. Each file is
-//! rendered by one function.
+//! which holds the run's history, messages and results. This module adds the following *reports* to that subdirectory:
 //!
 //! | file | contents |
 //! |---|---|
@@ -72,7 +71,7 @@ struct PageInputs<'a> {
     summary: &'a RunSummary<'a>,
     faults: Vec<FaultInterval>,
     links: Links<'a>,
-    /// The indexes of the anomalous operations, most important first.
+    /// The history indexes of the anomalous operations, most important first.
     anomalies: Vec<usize>,
 }
 
@@ -86,7 +85,7 @@ pub fn write_report(run: &crate::simulation::Run, root: &Path) -> Result<std::pa
     run.store(root, &run.record(None), Some(write))
 }
 
-/// Writes all reports of a run into a directory, and notes in `results` whether each report was written. Returns a
+/// Writes all reports of a run into a directory, and records in `results` whether each report was written. Returns a
 /// warning for each report that could not be written.
 pub fn write(
     directory: &Path,
@@ -109,8 +108,8 @@ pub fn write(
     warnings
 }
 
-/// Writes the pages and plots of a run, and returns a warning for each problem. This is the second half of [`write`],
-/// so call [`explain_first_anomaly`] first.
+/// Writes the pages and plots of a run, and returns a warning for each problem. Call [`explain_first_anomaly`] before
+/// this function, or use [`write`], which calls both.
 ///
 /// `pending_files` names files that the caller is still writing. The pages link to those files even if they do not
 /// exist yet.
@@ -122,8 +121,8 @@ pub fn write_pages(
     pending_files: &[&str],
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    // Only Maelstrom creates the `NET_JOURNAL` directory. If Maelstrom ran the test, it has already written the results
-    // and the checker's detail files, so Eddy does not write them.
+    // `NET_JOURNAL` is the directory in which Maelstrom records messages, so it exists only if Maelstrom ran the test.
+    // In that case, Maelstrom has already written the results and the files that describe each anomaly in detail.
     let is_maelstrom_run = directory.join(NET_JOURNAL).is_dir();
     let links = Links::new(summary.history, messages);
     let all_contradictions = results
@@ -213,8 +212,8 @@ pub fn write_pages(
         files.sort_unstable();
         files.dedup();
         if results.is_some() && !is_maelstrom_run {
-            // Add the results files to the list, although they do not exist yet. They are written last, because they
-            // record whether the other reports were written.
+            // Link to `results.edn` and `results.json`, although they do not exist yet. They are written last, because
+            // they record whether the reports were written.
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
         let page = index::render_page(&inputs, &plots, results.as_deref(), &files);
@@ -225,8 +224,8 @@ pub fn write_pages(
 }
 
 /// Explains a run's first anomaly, and adds the explanation to `results`. The explanation uses the recorded messages,
-/// node states and node logs. The messages come from `directory`, or from the in-memory `journal` if the directory has
-/// none.
+/// node states and node logs. The messages are read from `directory`. If no messages are stored there, they are taken
+/// from `journal`, an in-memory message log.
 ///
 /// Returns the messages if they are available, and a warning if reading them failed.
 pub fn explain_first_anomaly(
@@ -244,16 +243,18 @@ pub fn explain_first_anomaly(
         }
     };
     if let Some(results) = results {
-        // Use the message log only if it is complete. A truncated log cannot prove a cause such as "the value was never
-        // sent again".
+        // Use the message log only if it is complete. A truncated log cannot support a claim such as "the value was
+        // never sent again".
         let complete_log = messages.as_ref().filter(|table| !table.is_truncated());
         results.explain(history, complete_log);
-        // Ignore read errors here. They are reported when the pages are written.
+        // Add the nodes' states and log lines to the explanation. Ignore read errors here, because `write_pages`
+        // reports them.
         results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
         results.quote_log(history, &log.unwrap_or_default());
-        // Trace how values traveled between nodes only if the explanation names a cause. Otherwise the routes would be
-        // of no use: either Eddy could not trace the values, or a replay has disproved the suspected cause.
+        // If the explanation names a cause, also describe the path that each affected value took through the cluster. A
+        // missing cause means that Eddy could not trace the values, or that rerunning the test disproved the suspected
+        // cause. In both cases, the paths would not help.
         let has_cause = results
             .diagnosis()
             .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
@@ -304,9 +305,10 @@ fn nodes_with_logs(directory: &Path) -> Vec<String> {
     names.map(str::to_owned).collect()
 }
 
-/// Returns the history indexes of the operations that are involved in anomalies, most important first. The operations
-/// from the explanation come first, followed by those from the checker's findings. The explanation ends with the
-/// operation that exposes the anomaly, so its operations are listed in reverse.
+/// Returns the history indexes of the operations that are involved in anomalies, most important first.
+///
+/// The list starts with the operations in the explanation. They are in reverse order, because the explanation's last
+/// operation is the one that exposes the anomaly. The operations in the checker's findings follow.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
     let cited_operations = results.diagnosis().map(Explanation::operations);
     let cited_operations = cited_operations
@@ -329,8 +331,9 @@ fn warn_on_write_error(warnings: &mut Vec<String>, write_result: Result<()>) -> 
     Some(message)
 }
 
-/// Adds the `perf` and `timeline` entries to the results, as Maelstrom does. Each `*_error` argument is the reason why
-/// that report could not be written, if any. A missing report does not make the run invalid.
+/// Adds the `perf` and `timeline` entries to the results, as Maelstrom does. Each `*_error` argument says why the
+/// corresponding report could not be written, or is `None` if it was written. A missing report does not make the run
+/// invalid.
 pub fn record_report_status(
     results: &mut Results,
     latency_error: Option<String>,

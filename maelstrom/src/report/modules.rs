@@ -24,8 +24,8 @@ const SHARED_MODULES: [Module; 20] = files! {
 /// The style sheet of the cluster diagram.
 pub(crate) const CLUSTER_STYLE: &str = include_str!("assets/cluster/cluster.css");
 
-/// Every page that uses modules contains this tag. A page without the tag was written by an earlier version of Eddy,
-/// and is outdated.
+/// The opening tag of the import map. Earlier versions of Eddy did not write this tag, so its absence shows that a
+/// saved page is outdated.
 pub(super) const IMPORT_MAP_TAG: &str = "<script type=\"importmap\">";
 
 /// Renders the script elements that load `entry_module` and all of its imports. Call this at most once per page, and

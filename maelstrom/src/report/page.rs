@@ -35,8 +35,8 @@ const RUN_PAGES: [(&str, &str); 4] = [
     ("anomalies.html", "anomalies"),
 ];
 
-/// Renders the navigation bar that links the pages of a run. `current` is the file name of the page that shows the bar.
-/// If `has_messages` is false, the bar omits `messages.html`, the page that plays back the run's messages.
+/// Renders a navigation bar with links to the pages of a run. `current` is the file name of the page that is being
+/// rendered. If `has_messages` is false, the bar omits `messages.html`, the page that plays back the run's messages.
 pub(super) fn nav(current: &str, has_messages: bool) -> Markup {
     let exists = |(file, _): &(&str, &str)| has_messages || *file != "messages.html";
     html! {
@@ -67,8 +67,7 @@ pub(super) fn percent_encode(path: &str) -> String {
     path.bytes().map(encode).collect()
 }
 
-/// The badge text for a special case: the run's history is valid, but one of the run's warnings proves that the program
-/// has a bug.
+/// The outcome of a run whose history is valid, but whose warnings prove that the program has a bug.
 pub(super) const VALID_WITH_BUG: &str = "valid, but has a bug";
 
 /// Renders a run's outcome as a colored badge.

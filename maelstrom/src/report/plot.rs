@@ -24,8 +24,8 @@ const RIGHT: f64 = 812.0;
 const TOP: f64 = 46.0;
 const BOTTOM: f64 = 388.0;
 
-/// Overlapping points are detected with an invisible grid: each series draws at most one point per cell. This is the
-/// width and height of a cell, in pixels.
+/// The plot area is divided into square cells with this side length, in pixels. Each series draws at most one point per
+/// cell, because further points would overlap.
 const GRID_CELL_SIZE: f64 = 2.0;
 
 /// The SVG path data for the small arrow that marks an event. The path starts at the top edge of the plot area.
@@ -34,8 +34,8 @@ const EVENT_MARKER: &str = "v13m-3.5-4l3.5 4l3.5-4";
 const LEGEND_X: f64 = RIGHT + 22.0;
 const LEGEND_LINE_HEIGHT: f64 = 19.0;
 
-/// The shapes of the point markers. Each shape is a CSS class and SVG path data that starts at the point's center. The
-/// first shape is a dot, drawn as a zero-length line with a round cap.
+/// The shapes of the point markers. Each entry is a pair of a CSS class and SVG path data. The path starts at the
+/// point's center. The first shape is a dot, drawn as a zero-length line with a round cap.
 const POINT_SHAPES: [(&str, &str); 6] = [
     ("dots", "h0"),
     ("marks", "m-2.5-2.5h5v5h-5z"),
@@ -57,8 +57,8 @@ pub(super) struct Series {
     pub name: String,
     /// The CSS color.
     pub color: &'static str,
-    /// The index of the marker shape in `POINT_SHAPES`, modulo the number of shapes. `draw_curve` draws no markers, and
-    /// uses this field as the line style instead: 0 is solid, and any other value is dashed.
+    /// The index of the marker shape in `POINT_SHAPES`, modulo the number of shapes. A curve has no markers, so
+    /// `draw_curve` uses this field to select the line style: 0 is solid, and any other value is dashed.
     pub shape_index: usize,
     /// The points, in the units of the axes.
     pub points: Vec<(f64, f64)>,
@@ -174,7 +174,7 @@ impl Plot {
         self.add_legend_entry(series);
     }
 
-    /// Fills the area below the points, without an entry in the legend.
+    /// Fills the area below the points. Adds no legend entry.
     pub fn fill_area(&mut self, series: &Series) {
         let (Some(first), Some(last)) = (series.points.first(), series.points.last()) else {
             return;
@@ -187,7 +187,7 @@ impl Plot {
     }
 
     /// Draws a horizontal box plot in the top margin that `with_axes` reserved. The margin can hold several box plots,
-    /// and `row` selects the position. `quantiles` holds the minimum, the three quartiles and the maximum.
+    /// one per row. `quantiles` holds the minimum, the three quartiles and the maximum.
     pub fn draw_box_plot(&mut self, color: &str, row: usize, quantiles: [f64; 5]) {
         let y = TOP + 12.0 + 20.0 * row as f64;
         let [min, lower_quartile, median, upper_quartile, max] =
@@ -215,9 +215,11 @@ impl Plot {
             .close_with_children(|svg| svg.add_tooltip(&text));
     }
 
-    /// Marks an event with a small arrow at the top edge of the plot area. Full-height lines would hide the curves when
-    /// there are many events. `label` is the arrow's tooltip. If `operation` is a history index, the arrow links to
-    /// that operation in the timeline.
+    /// Marks an event with a small arrow at the top edge of the plot area. A full-height line per event would hide the
+    /// curves when there are many events.
+    ///
+    /// `label` is the arrow's tooltip. `operation` is an optional history index. If it is given, the arrow links to
+    /// that operation on the timeline page.
     pub fn mark_event(&mut self, at: Duration, label: &str, operation: Option<usize>) {
         let (x, _) = self.to_pixels((at.as_secs_f64(), 0.0));
         let top = self.top;

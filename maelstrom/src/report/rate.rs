@@ -1,5 +1,5 @@
-//! Plots throughput: the completed operations per second. There is one line for each combination of function (such as
-//! `read`) and outcome (such as `ok`).
+//! Plots the throughput, in completed operations per second. There is one line for each combination of function (such
+//! as `read`) and outcome (such as `ok`).
 
 use std::time::Duration;
 
@@ -34,8 +34,8 @@ pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
     plot.finish()
 }
 
-/// Returns one point per window, including empty windows. A point consists of the window's midpoint in seconds and its
-/// completions per second.
+/// Returns one point per window, including empty windows. A point's x value is the middle of the window, in seconds.
+/// Its y value is the number of completions per second.
 fn rates(timings: &[&Timing], window_secs: f64, end: Duration) -> Vec<(f64, f64)> {
     let last_window = (end.as_secs_f64() / window_secs) as usize;
     let mut counts = vec![0u64; last_window + 1];

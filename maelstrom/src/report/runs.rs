@@ -10,7 +10,8 @@ use super::RunDirectory;
 /// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns an empty list if `store` is
 /// itself the directory of a run.
 pub fn find_runs(store: &Path) -> Vec<PathBuf> {
-    // A run can have a subdirectory with the results for each key. The search below would mistake these for runs.
+    // A run's directory can contain one subdirectory of results per key. The search below would mistake those
+    // subdirectories for runs.
     if is_run(store) {
         return Vec::new();
     }
@@ -25,8 +26,8 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     // A directory's name is the run's start time.
     runs.sort_by(|a, b| b.file_name().cmp(&a.file_name()));
     // Copying a store can turn the `latest` symlink into a real directory that duplicates a run. The name `latest`
-    // sorts after every timestamp, so the duplicate would appear to be the newest run. Drop such duplicates if the
-    // store has any other run.
+    // sorts after every timestamp, so the duplicate would appear to be the newest run. Drop such copies, unless they
+    // are the only runs in the store.
     if !runs.iter().all(|run| is_copied_link(run)) {
         runs.retain(|run| !is_copied_link(run));
     }

@@ -32,15 +32,16 @@ pub(super) fn render_page(
     links: &Links<'_>,
 ) -> String {
     let highlighted = anomaly_indexes.iter().copied().collect();
-    // The timeline does not use the column of client positions, so fill that column with -1.
+    // The last argument gives the position of each operation's client. The timeline does not use these positions, so
+    // pass -1 as a placeholder.
     let (operations, functions) = operation_columns(workload, history, highlighted, &|_| -1);
     let data = Timeline {
         operations,
         functions,
         faults: faults.iter().map(fault_to_json).collect(),
         anomalies: anomaly_indexes,
-        // The label for each outcome code. The last code is for operations that never completed, and these are also
-        // labeled `info`.
+        // `operations` encodes each outcome as an index into this array. The last index means that the operation never
+        // completed, and such an operation is also labeled `info`.
         outcomes: ["ok", "info", "fail", "info"],
         messages: links.has_messages(),
         nodes: &links.node_by_process,

@@ -1,8 +1,8 @@
 //! Decides whether a set of runs shows that a program solves a challenge. Solving a challenge requires more than a
 //! valid verdict.
 //!
-//! A *suite* is a named test configuration for one program. It sets *targets* for metrics such as latency. A target is
-//! either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets. Only limits affect the assessment.
+//! A *suite* is a named test configuration. It has *targets* for metrics such as latency. A target is either a *limit*
+//! from Fly.io's challenge or a *goal* from the suite's author. Only limits affect the assessment.
 
 use std::slice;
 
@@ -13,8 +13,8 @@ use super::targets::missed_targets;
 use super::{Load, Metric, Outcome, RunResult};
 use crate::suite::Suite;
 
-/// At least one in this many runs must have a verdict. Otherwise the assessment is inconclusive. This matters for a
-/// swarm (a search over many randomized runs), in which some runs may end without a verdict.
+/// The assessment is inconclusive if fewer than one in four runs has a verdict. This matters for a swarm (a search over
+/// many randomized runs), in which some runs may end without a verdict.
 const MAX_RUNS_PER_VERDICT: usize = 4;
 
 /// The conclusion that a set of runs supports about a program.
@@ -60,7 +60,8 @@ impl Assessment {
             .filter(|run| run.outcome() == Outcome::Passed)
             .count();
         if passed_count * MAX_RUNS_PER_VERDICT < runs.len() {
-            // If Maelstrom's checker crashed on a history that Eddy accepts, report that as the reason.
+            // Maelstrom's checker sometimes crashes on a history that Eddy's checker accepts. If that happened in any
+            // run, report the crash as the reason.
             let unchecked_run = runs.iter().find(|run| run.is_valid_in_eddy);
             if let Some(Outcome::Inconclusive(reason)) = unchecked_run.map(RunResult::outcome) {
                 return Assessment::Inconclusive(reason);
@@ -70,8 +71,8 @@ impl Assessment {
                 "Only {passed_count} of {runs} had a verdict."
             ));
         }
-        // A challenge with partitions counts as solved only if a partition dropped a message in at least one run. A run
-        // in which the partitions dropped nothing has the `UntestedFault` warning.
+        // If a challenge has partitions, at least one run must actually lose a message to a partition. Otherwise the
+        // runs say nothing about partition tolerance. A run that lost no message has the `UntestedFault` warning.
         let has_untested_fault =
             |run: &RunResult| run.warning(WarningKind::UntestedFault).is_some();
         if suite.challenge.is_some() && !runs.is_empty() && runs.iter().all(has_untested_fault) {
@@ -99,9 +100,11 @@ impl Assessment {
     }
 }
 
-/// Returns whether the runs missed a limit only because the machine was overloaded. Three conditions must hold: the
-/// program is one of this repository's solutions, it misses only latency limits, and it misses them only in runs on an
-/// overloaded machine.
+/// Returns whether the runs missed a limit only because the machine was overloaded. Three conditions must hold:
+///
+/// - The program is one of this repository's solutions.
+/// - All missed limits are latency limits.
+/// - The machine was overloaded during every run that missed a limit.
 ///
 /// Only this repository's solutions qualify, because simulated tests already show that they are fast enough. There is
 /// no such evidence for other programs.
@@ -169,6 +172,8 @@ mod tests {
 
     #[test]
     fn overload_excuses_only_latency_and_only_for_our_solution() {
+        // Challenge 3d allows 30 msgs/op and a maximum latency of 600 ms. Every case exceeds the latency limit. With
+        // two cores, a load average of 4 counts as overload.
         for (is_ours, load_average, msgs_per_op, expected) in [
             (true, 4.0, 1.0, "inconclusive"),
             (true, 1.0, 1.0, "not solved"),
@@ -193,6 +198,7 @@ mod tests {
 
     #[test]
     fn assessment_enforces_limits_but_not_goals() {
+        // `example_3d` builds a result for challenge 3d. Each number is the msgs/op of one run.
         assert_eq!(
             SuiteResult::example_3d(&[29.0]).assessment(),
             Assessment::Solved

@@ -1,11 +1,11 @@
 //! The results of runs, and the assessment of a program based on those results.
 //!
-//! Every run, on Eddy or on Maelstrom, produces a [`RunResult`] with an [`Outcome`]. [`Assessment::from_runs`] decides
-//! from a program's runs whether the program solves a challenge. No other function makes that decision.
+//! Every run, on Eddy or on Maelstrom, produces a [`RunResult`] with an [`Outcome`]. [`Assessment::from_runs`] examines
+//! a program's runs, and decides whether the program solves a challenge. No other function makes that decision.
 //!
-//! A *suite* is a named test of one program, with targets for its metrics. A target is either a *limit*, which Fly.io
-//! sets for its challenge, or a *goal*, which the suite's author sets. A [`SuiteResult`] holds the runs of one suite.
-//! It checks the goals as well as the limits.
+//! A *suite* is a named test of one program, with targets for its metrics. There are two kinds of target. A *limit* is
+//! a requirement of one of Fly.io's challenges. A *goal* is set by the suite's author. An assessment considers only the
+//! limits. A [`SuiteResult`], which holds the runs of one suite, also checks the goals.
 
 mod assessment;
 mod bench;

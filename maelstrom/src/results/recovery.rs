@@ -1,6 +1,6 @@
 //! Derives a run's outcome from the *recovery check*, which tests whether a cluster returns to full service after its
 //! faults end. The check can find that the cluster is slow, is stuck, or has lost values. It reports each finding as a
-//! `Warning`, whose field `first` describes the first occurrence.
+//! `Warning`. The field `Warning::first` describes the first occurrence of the problem.
 
 use eddy_bench::runner::{RecoveryStatus, WarningKind};
 
@@ -8,8 +8,9 @@ use super::run::first_statement;
 use super::{Outcome, RunResult};
 use crate::check::Verdict;
 
-/// The anomalies that a checker reports when values are merely missing from the final reads. Set workloads report
-/// `lost`, counter workloads report `wrong-sum`, and the `kafka` workload reports `unseen`.
+/// The anomalies that a checker reports when values are missing from the final reads, possibly because they have not
+/// arrived yet. Set workloads report `lost`, counter workloads report `wrong-sum`, and the `kafka` workload reports
+/// `unseen`.
 const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
 impl RunResult {
@@ -25,8 +26,8 @@ impl RunResult {
         !self.anomalies.is_empty() && self.anomalies.iter().all(is_missing_value)
     }
 
-    /// Returns the run's outcome according to the recovery check. The run must have a verdict. Returns `None` if the
-    /// recovery check found nothing that changes or explains that verdict.
+    /// Returns the run's outcome according to the recovery check. The run must already have a verdict from the
+    /// workload's checker. Returns `None` if the recovery check neither changes nor explains that verdict.
     pub(super) fn recovery_outcome(&self) -> Option<Outcome> {
         if self.has_only_late_values() {
             if self.is_swarm_run {
@@ -55,7 +56,8 @@ impl RunResult {
                 format!("Invalid: {cause}. {status_label}: {evidence}")
             }
             // Here the checker's only complaint is that too few requests succeeded. In a swarm, which injects many
-            // faults, that alone is not a bug. The recovery status does prove a bug, so it comes first in the reason.
+            // faults, that alone is not a bug. The recovery check's finding (stuck or lost) does prove a bug, so the
+            // message starts with that finding.
             Some(cause) if self.is_swarm_run && !self.has_anomaly() => {
                 format!(
                     "{status_label}: {evidence}. Verdict {}: {cause}",
@@ -118,7 +120,7 @@ mod tests {
         use WarningKind::{LostValues, Stuck};
         for (anomalies, kind, reason) in [
             (&[][..], Stuck, "Stuck, although the run is valid: evidence"),
-            // `stats` means only that too few requests succeeded.
+            // The anomaly `stats` means only that too few requests succeeded.
             (
                 &["stats"],
                 Stuck,

@@ -1,13 +1,13 @@
-//! Reference results, which record how this repository's own node programs perform in simulated runs. The results are
-//! embedded in Eddy because the programs may not be installed.
+//! Provides the *reference results*: the metrics of our own node programs in simulated runs. Users compare their
+//! programs with these results. Eddy embeds the results, because our programs may not be installed.
 //!
 //! `make reference` generates `reference.json`, and a test checks that the file matches the programs' actual results.
 //!
 //! Each challenge has a lesson, which builds up a solution in *steps*. Every step is a program. The final solution
 //! comes in two versions: a short *one-file* solution, and a more robust *hardened* solution.
 //!
-//! A *suite*, such as challenge 3d, is a named test with fixed options. A *ranking* compares several programs on one
-//! test.
+//! A *suite* is a named test with fixed options, such as the official test of challenge 3d. A *ranking* compares
+//! several programs on one test.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,9 +28,10 @@ pub struct Reference {
     pub challenges: Vec<String>,
     /// The name of the lesson step that the program implements.
     pub name: String,
-    /// The command-line arguments that select the step. The hardened solution needs no `--strategy` argument.
+    /// The program's command-line arguments, such as `--strategy simple`. If they select no step, the program runs the
+    /// hardened solution.
     pub args: Vec<String>,
-    /// One run per seed. The seeds are the same ones that `eddy scorecard` and the ranking use.
+    /// One run per seed. `eddy scorecard` and the rankings use the same seeds.
     pub runs: Vec<ReferenceRun>,
 }
 
@@ -39,7 +40,7 @@ pub struct Reference {
 #[serde(rename_all = "kebab-case")]
 pub struct ReferenceRun {
     seed: Option<u64>,
-    /// Whether the program behaved correctly. This is false if the verdict or a warning reveals a bug.
+    /// Whether the program behaved correctly. This is `false` if either the verdict or a warning reveals a bug.
     correct: bool,
     ok_fraction: Option<f64>,
     msgs_per_op: Option<f64>,
@@ -57,8 +58,8 @@ impl Reference {
         references
     }
 
-    /// Returns the suites for the ranking called `name`: the suite that `name` selects, and any other suite that runs
-    /// the same test. For example, 3d also selects 3e.
+    /// Returns the suites that make up a ranking: the suite that `name` selects, and any other suite that runs the same
+    /// test. For example, the name `3d` yields both 3d and 3e.
     pub(crate) fn ranked_suites(name: &str) -> Result<Vec<Suite>> {
         let mut rankable_suites = Suite::named("all")?;
         rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 1);
@@ -101,7 +102,7 @@ impl Reference {
 }
 
 impl ReferenceRun {
-    /// Extracts the metrics that `eddy scorecard` and the ranking show.
+    /// Extracts the metrics that `eddy scorecard` and the rankings show.
     pub(crate) fn from_result(run: &RunResult) -> ReferenceRun {
         let value = |metric: Metric| {
             let value = run.metrics()?.values.get(&metric)?;

@@ -14,43 +14,43 @@ use super::{Load, Metrics};
 use crate::check::{VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 
-/// The maximum length, in characters, of the excerpt that `first_statement` returns. Eddy's own messages are shorter
-/// than this, so only a node's output is ever truncated.
+/// The maximum number of characters that `first_statement` quotes from an explanation. The test harness's own messages
+/// are always shorter, so only node output is ever truncated.
 const QUOTE_CHARS_MAX: usize = 600;
 
-/// The checker failures that indicate too few successful operations, rather than incorrect behavior. `stats` means that
-/// some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.
+/// These checker failures mean that too few operations succeeded. They do not show incorrect behavior. `stats` means
+/// that some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.
 const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-graph"];
 
-/// The result of one run on Eddy or Maelstrom. The result may come from a run that just finished, from the store, or
-/// from the reference results that are built into Eddy.
+/// The result of one run on Eddy (this test harness) or on Maelstrom. The result may come from a run that just finished
+/// or from the store. Eddy also has built-in results for its reference solutions.
 #[derive(Clone, Debug, Default)]
 pub struct RunResult {
     /// The seed, or `None` for a Maelstrom run.
     pub seed: Option<u64>,
     /// How the run ended.
     pub termination: RunTermination,
-    /// Explains an invalid or unknown verdict, or why the run has no verdict.
+    /// The reason why the verdict is invalid, unknown or missing.
     pub explanation: Option<String>,
-    /// The last log lines of the nodes that were involved in a failure, preceded by a heading. Only stored runs have
+    /// A heading, followed by the last log lines of each node that was involved in a failure. Only stored runs have
     /// these lines.
     pub log_lines: Vec<String>,
     /// The names of the anomalies that the checkers found in an invalid run.
     pub anomalies: BTreeSet<String>,
     /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
-    /// The text of the warnings that `--deny-warnings` treats as errors, one warning per line. They fail an otherwise
-    /// valid run.
+    /// The text of the warnings that `--deny-warnings` treats as errors, one warning per line. These warnings make a
+    /// run fail even if its verdict is valid.
     pub denied_warnings: Option<String>,
-    /// Whether the run is excused if too few operations succeed for a verdict. This is true for the runs of a swarm,
-    /// whose faults are so frequent that even correct nodes may answer too few requests.
+    /// Whether the run is part of a swarm. A swarm's faults are so frequent that even correct nodes may answer very few
+    /// requests. In a swarm, a lack of successful operations therefore does not count as a bug.
     pub is_swarm_run: bool,
-    /// Whether the verdict is unknown only because Maelstrom's checker crashes on a history that Eddy's checker
-    /// accepts.
+    /// Whether the run's only problem is a crash in Maelstrom's checker. The verdict is then unknown, although Eddy's
+    /// checker accepts the history.
     pub is_valid_in_eddy: bool,
     /// The number of operations that clients invoked, or 0 if unknown.
     pub operations: usize,
-    /// The virtual (simulated) duration of a run that was simulated in memory.
+    /// How much virtual time the run took. This is set only for runs that were simulated in memory.
     pub virtual_time: Duration,
     /// The result of the recovery check, which tests whether the cluster returns to full service after its faults end.
     /// The result is not available for Maelstrom runs, or for runs that were read from the store.
@@ -75,8 +75,8 @@ pub enum RunTermination {
     NotSimulated,
     /// The harness could not complete the run, for example because the store is not writable.
     HarnessError,
-    /// The run did not pass, but the machine stalled during the run, so the result is discarded. This applies only to
-    /// the real-time runs of a swarm.
+    /// The machine stalled during a run that did not pass. The stall may be to blame, so the result is discarded. This
+    /// applies only to the real-time runs of a swarm.
     Overloaded,
 }
 
@@ -84,7 +84,7 @@ pub enum RunTermination {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The verdict is valid, and none of the warnings proves a bug. A run in a swarm also passes if its only problem is
-    /// that some values reached a node after the final reads.
+    /// slow delivery: the final reads missed some values, but those values arrived later.
     Passed,
     /// The verdict is not valid, a node crashed, or one of the warnings proves a bug.
     Bug(String),
@@ -141,7 +141,7 @@ impl RunResult {
         self.verdict().map_or("aborted", Verdict::name)
     }
 
-    /// Returns whether the Maelstrom-compatible command `eddy test -w WORKLOAD` reports this run as failed. As on
+    /// Returns whether this run counts as failed in `eddy test -w WORKLOAD`, the Maelstrom-compatible command. As on
     /// Maelstrom, a run fails if its verdict is not valid. Under `--deny-warnings`, warnings also cause a failure.
     pub fn has_failed(&self) -> bool {
         self.verdict() != Some(Verdict::Valid) || self.denied_warnings.is_some()
@@ -161,7 +161,7 @@ impl RunResult {
         BTreeSet::from([kind.to_owned()])
     }
 
-    /// Returns whether a checker found incorrect behavior. Having too few successful operations does not count.
+    /// Returns whether a checker found incorrect behavior. A lack of successful operations is not incorrect behavior.
     pub fn has_anomaly(&self) -> bool {
         let is_anomaly = |name: &String| !INSUFFICIENT_EVIDENCE_FAILURES.contains(&name.as_str());
         self.anomalies.iter().any(is_anomaly)
@@ -179,7 +179,7 @@ impl RunResult {
         self.warnings.iter().find(|warning| warning.kind == kind)
     }
 
-    /// Classifies the run as passed, buggy, inconclusive, or a harness error. Every command relies on this
+    /// Classifies the run as passed, buggy, inconclusive, or a harness error. All of Eddy's commands use this
     /// classification.
     pub fn outcome(&self) -> Outcome {
         let reason = |headline: &str, detail: Option<&str>| match detail.and_then(first_statement) {
@@ -208,7 +208,7 @@ impl RunResult {
         if let Some(outcome) = self.recovery_outcome() {
             return outcome;
         }
-        // `first` describes the first occurrence of the problem.
+        // A warning can occur many times. `warning.first` describes its first occurrence.
         let bug_evidence = self.bug_warning().map(|warning| &*warning.first);
         let (headline, detail) = match (verdict, bug_evidence, self.denied_warnings.as_deref()) {
             (Verdict::Valid, None, None) => return Outcome::Passed,
@@ -243,7 +243,8 @@ impl RunResult {
         }
     }
 
-    /// Returns the path of the run's `index.html`, or the run's directory if that page does not exist.
+    /// Returns the path of the run's `index.html`. If that page does not exist, returns the run's directory instead.
+    /// Returns `None` if the run is not stored.
     pub fn report_path(&self) -> Option<PathBuf> {
         let directory = self.directory.clone()?;
         let page = directory.join("index.html");
@@ -267,8 +268,8 @@ pub fn is_valid_in_eddy(results: &Value) -> bool {
         && sections.all(|(_, section)| is_valid(section) || is_accepted_by_eddy(section))
 }
 
-/// Returns the first problem that an explanation reports. A problem takes up one line and any indented lines that
-/// follow, and the result joins them into a single line.
+/// Returns the first problem that an explanation reports. If the problem's description continues on indented lines, the
+/// lines are joined into one.
 pub fn first_statement(explanation: &str) -> Option<String> {
     let mut lines = explanation
         .lines()

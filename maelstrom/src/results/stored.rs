@@ -29,13 +29,13 @@ pub struct StoredRun {
     pub is_running: bool,
     /// Whether the user interrupted the run.
     pub is_interrupted: bool,
-    /// The result, or `None` if the run is still in progress or was killed.
+    /// The result, or `None` if the run is still in progress or the test harness was killed.
     pub result: Option<RunResult>,
 }
 
 impl StoredRun {
-    /// Reads a run quickly, by skipping its history. The result then has no request latencies. The run can still be
-    /// checked against the limits of Fly.io's challenges, because those limits do not involve request latencies.
+    /// Reads a run quickly, by skipping its history. The result then has no request latencies. It still has every
+    /// metric for which Fly.io's challenges set a limit.
     pub fn read(directory: &RunDirectory) -> StoredRun {
         StoredRun::with_history(directory, &History::default())
     }
@@ -76,7 +76,7 @@ impl StoredRun {
     }
 
     /// Returns the run's status, which is its verdict if it has one. Otherwise the status is `aborted`, `running` or
-    /// `died` (the process was killed before it wrote any results).
+    /// `died` (the test harness was killed before it wrote any results).
     pub fn status(&self) -> &'static str {
         match &self.result {
             Some(result) => result.status(),
@@ -100,7 +100,8 @@ impl StoredRun {
     }
 
     /// Returns a one-line description of what went wrong, if anything did. Usually this is the reason for the verdict.
-    /// A run with the verdict `valid` can still reveal a bug, and the description is then about that bug.
+    /// However, a `valid` run can still reveal a bug, for example through a warning about two leaders. The description
+    /// is then about that bug.
     pub fn cause(&self) -> Option<String> {
         let result = self.result.as_ref()?;
         if result.verdict() == Some(Verdict::Valid) {
@@ -173,7 +174,7 @@ fn format_program(command: &[String], run_directory: &Path) -> String {
         .canonicalize()
         .unwrap_or_else(|_| run_directory.to_owned());
     let mut store = run_directory.ancestors().nth(2).unwrap_or(Path::new("/"));
-    // Maelstrom has its own store, two levels below Eddy's store.
+    // Maelstrom's store is nested two levels deep inside Eddy's store. For a Maelstrom run, go up to Eddy's store.
     if store.ends_with(MAELSTROM_STORE) {
         store = store.ancestors().nth(2).unwrap_or(store);
     }

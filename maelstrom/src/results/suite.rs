@@ -1,9 +1,11 @@
 //! The results of running one suite on one test harness.
 //!
 //! A *suite* is a named test configuration for one program. It sets *targets* for metrics such as latency. A target is
-//! either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets. A missed goal fails the suite only
-//! if the suite's goals are *enforced*. If the goals were written for a program other than the one under test, they are
-//! *waived* (ignored).
+//! either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets.
+//!
+//! A suite is *solved* if every run is correct and within the limits. If the suite's goals are *enforced*, the runs
+//! must also meet the goals in order to pass. If the goals were written for a different program, they are *waived*
+//! (ignored).
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -17,7 +19,7 @@ use super::{Assessment, Bench, Metric, Outcome, RunResult, first_statement};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
-/// The user is warned if a run's actual request rate is below this fraction of the configured rate.
+/// Eddy warns the user if a run's actual request rate is below this fraction of the configured rate.
 const MIN_RATE_FRACTION: f64 = 0.9;
 
 /// Requests are generated at random times, so a short test can fall short of the configured rate by chance. A shortfall
@@ -31,11 +33,11 @@ pub struct SuiteResult {
     pub suite: Suite,
     /// The test harness that ran the suite, such as Eddy or Maelstrom.
     pub bench: Bench,
-    /// The reason why this harness skipped the suite, if any.
+    /// Why the harness skipped the suite, or `None` if the suite ran.
     pub skip_reason: Option<String>,
     /// Whether the user interrupted the command before all runs of this suite had finished.
     pub is_interrupted: bool,
-    /// Whether the user's options make the test differ from the challenge's official test.
+    /// Whether the user passed options that change the challenge's official test.
     pub has_custom_options: bool,
     /// The settings of the test, if they are known.
     pub settings: Option<Settings>,
@@ -99,7 +101,7 @@ impl SuiteResult {
         self.runs.iter().all(|run| run.bug_reason().is_none())
     }
 
-    /// Returns the total virtual time of the runs. Only in-memory simulations contribute to it.
+    /// Returns the total virtual time of the runs. Only runs that were simulated in memory are counted.
     pub fn virtual_time(&self) -> Duration {
         self.runs.iter().map(|run| run.virtual_time).sum()
     }
@@ -117,7 +119,7 @@ impl SuiteResult {
         missed_targets(&self.runs, &self.suite.goals, "our goal")
     }
 
-    /// Returns a message for each enforced goal that any of these runs misses.
+    /// Returns a message for each goal that any of `runs` misses. Returns no messages if the goals are not enforced.
     pub fn missed_enforced_goals(&self, runs: &[RunResult]) -> Vec<String> {
         if !self.suite.goal_policy.is_enforced() {
             return Vec::new();
@@ -157,7 +159,8 @@ impl SuiteResult {
         warnings
     }
 
-    /// Returns the slowest run's rate in operations per second, if that rate is well below the configured rate.
+    /// Returns the lowest request rate of any run, in operations per second. Returns `None` if every run came close to
+    /// the configured rate.
     pub fn actual_rate_if_low(&self) -> Option<f64> {
         let settings = self.settings.as_ref()?;
         let seconds = settings.time_limit.as_secs_f64();
@@ -178,8 +181,8 @@ impl SuiteResult {
         ))
     }
 
-    /// Returns a note for the user if an overloaded machine may explain a missed target or a low request rate in any of
-    /// `results`.
+    /// Returns a note for the user if one of `results` missed a target or had a low request rate while the machine was
+    /// overloaded.
     pub fn overload_caveat<'a>(
         results: impl IntoIterator<Item = &'a SuiteResult>,
     ) -> Option<String> {
@@ -200,7 +203,7 @@ impl SuiteResult {
         ))
     }
 
-    /// Returns a note for the user if their options differ from those of the official test.
+    /// Returns a note for the user if custom options changed the official test.
     pub fn custom_options_caveat(&self) -> Option<String> {
         let text = "Your options change the test, so this is not the result of the official one.";
         self.has_custom_options.then(|| text.to_owned())
@@ -208,6 +211,7 @@ impl SuiteResult {
 
     /// Returns a note for the user if the suite is solved but Maelstrom's checker would crash on some of the histories.
     fn checker_caveat(&self) -> Option<String> {
+        // `is_valid_in_eddy` marks a history that Eddy's checker accepts but Maelstrom's checker crashes on.
         let unchecked_runs = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
         let cause = first_statement(unchecked_runs().next()?.explanation.as_deref()?)?;
         let (count, total) = (unchecked_runs().count(), self.runs.len());
@@ -302,6 +306,7 @@ mod tests {
     #[test]
     fn only_limits_apply_if_goals_are_not_enforced() {
         for goal_policy in [GoalPolicy::ReportOnly, GoalPolicy::Waived] {
+            // The limit is 30 messages per operation. Both values miss the goal of 1.1, but only 31 exceeds the limit.
             for (msgs_per_op, should_pass) in [(24.0, true), (31.0, false)] {
                 let mut result = SuiteResult::example_3d(&[msgs_per_op]);
                 result.suite.goal_policy = goal_policy;

@@ -1,7 +1,7 @@
 //! Compares the metrics of runs with their targets, and formats metrics and targets for display.
 //!
-//! A target is a bound on a metric. It is either a limit, which Fly.io sets, or a goal, which the author of a test
-//! suite sets.
+//! A target is a bound on a metric. There are two kinds of targets. A *limit* is an official requirement of a Fly.io
+//! challenge. A *goal* is set by the author of a test suite.
 
 use std::collections::BTreeMap;
 
@@ -47,11 +47,11 @@ pub(super) fn worst_value(runs: &[RunResult], metric: &Metric) -> Option<f64> {
     })
 }
 
-/// Returns a message for each target that any run misses. `target_label` is the phrase that the messages use for a
-/// target, such as `our goal`.
+/// Returns one message for each target that was missed in at least one run. `target_label` is the phrase that the
+/// messages use for a target, such as `our goal`.
 ///
-/// If a run lacks a metric, the target counts as missed. The exception is a metric in the run's `unmeasured` set, which
-/// means that there was nothing to measure. For example, there is no failover time if no leader failed.
+/// If a run lacks a metric, the target counts as missed. The exception is a metric for which the run had nothing to
+/// measure. For example, there is no failover time if no leader failed. `Metrics::unmeasured` lists such metrics.
 pub(super) fn missed_targets(
     runs: &[RunResult],
     targets: &BTreeMap<Metric, f64>,
@@ -181,7 +181,8 @@ mod tests {
         );
     }
 
-    /// Broadcast latencies are measured only for *stable* values, which every later read returns.
+    /// Broadcast latencies are measured only for *stable* values. A value is stable if, from some point on, every read
+    /// returns it.
     #[test]
     fn run_without_stable_values_has_no_latency() {
         let line = format_against_3d_limits("{:stable-count 0}");

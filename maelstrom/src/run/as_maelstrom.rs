@@ -1,8 +1,8 @@
 //! Imitates Maelstrom's output. Eddy does this when it is started under the name `maelstrom`, for example through a
 //! symbolic link.
 //!
-//! Scripts that were written for Maelstrom expect standard output to contain the log, followed by the results as an EDN
-//! map.
+//! Scripts that were written for Maelstrom expect standard output to contain log lines, followed by an EDN map with the
+//! results.
 
 use std::ffi::OsStr;
 use std::path::Path;

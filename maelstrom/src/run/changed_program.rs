@@ -1,4 +1,4 @@
-//! Detects when a change to the program has only hidden a bug instead of fixing it.
+//! Detects when a change to the program under test has only hidden a bug instead of fixing it.
 //!
 //! Even a small change, such as a new debug print, alters the program's random numbers and thread scheduling. A run
 //! that used to fail may then pass with the same seed, although the bug is still there.
@@ -20,12 +20,11 @@ use crate::spec::{TestSpec, combined_stamp, command_line};
 /// different random numbers. If a bug affects one run in ten, this many variations find it with 99% probability.
 const VARIATION_COUNT: u64 = 50;
 
-/// The number of recent stored runs to search for an earlier failure.
+/// The search for an earlier failure examines only this many of the most recent stored runs.
 const RECENT_RUNS_TO_SEARCH: usize = 200;
 
-/// Checks whether a run passes only by luck after a change to the program. The check applies if `seed` failed with an
-/// earlier build of the program and passes with the current build. In that case, prints a notice and tries variations
-/// of the run.
+/// Checks whether a run passes only by luck. The check applies if the run with this `seed` passes now, but failed with
+/// an earlier build of the program. In that case, this function prints a notice and tries variations of the run.
 ///
 /// Returns the first variation that fails. Returns `None` if all variations pass, or if the check does not apply.
 ///
@@ -63,7 +62,8 @@ pub(super) fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Opti
 
 /// Returns variation `number` of a test. Variation 0 is the original test.
 fn variation(spec: &TestSpec, number: u64) -> TestSpec {
-    // The variation number is stored in `config.shrunk`, a `Reduction` that also records how a run was minimized.
+    // `config.shrunk` is a `Reduction`, whose main purpose is to record how a failing run was minimized. It also stores
+    // the variation number.
     let reduction = Reduction {
         variation: number,
         ..spec.config.shrunk.clone().unwrap_or_default()
@@ -74,8 +74,8 @@ fn variation(spec: &TestSpec, number: u64) -> TestSpec {
     varied_spec
 }
 
-/// Looks for stored runs that had the same test and seed but a different build of the program. Variations count too.
-/// Returns the directory of the newest such run if that run failed, and `None` otherwise.
+/// Finds the newest stored run that used the same test and seed, but a different build of the program. A variation of
+/// the test counts as the same test. If that run failed, returns its directory. Otherwise, returns `None`.
 fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     if !spec.config.is_simulated() || spec.config.seed.is_none() {
         return None;
@@ -100,6 +100,7 @@ fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
         .take(RECENT_RUNS_TO_SEARCH)
         .map(|path| RunDirectory::open(path))
         .find(is_from_other_build)?;
+    // Return `None` if the earlier run revealed no bug.
     StoredRun::read(&earlier_run).result?.bug_reason()?;
     Some(earlier_run.path().display().to_string())
 }

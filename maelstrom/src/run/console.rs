@@ -75,7 +75,8 @@ impl Console {
             logged_bytes: Cell::new(0),
             bar: None,
             shown_elapsed_secs: None,
-            // When imitating Maelstrom, Eddy logs every operation instead of showing a progress bar.
+            // If Eddy was started under the name `maelstrom`, it imitates Maelstrom's output. It then logs every
+            // operation instead of showing a progress bar.
             shows_progress: verbosity != Verbosity::Quiet
                 && !as_maelstrom::is_enabled()
                 && io::stderr().is_terminal(),
@@ -97,14 +98,15 @@ impl Console {
         self.show_spinner_if_large("Analyzing", entry_count);
     }
 
-    /// Reports that Eddy has begun to write the run's files. For a large run, this shows a temporary spinner on the
-    /// terminal. Nothing is logged, because the verdict must remain the last line of the log.
+    /// Reports that Eddy has begun to write the run's files. For a large history, this shows a temporary spinner on the
+    /// terminal. Nothing is logged, because the log already ends with the verdict, which must remain its last line.
     pub fn begin_writing(&mut self, entry_count: usize) {
         self.show_spinner_if_large("Writing the history and the pages of", entry_count);
     }
 
     fn show_spinner_if_large(&mut self, activity: &str, entry_count: usize) {
         if self.shows_progress && entry_count >= LARGE_HISTORY_ENTRIES {
+            // Each operation has two entries: its invocation and its completion.
             self.show_spinner(format!(
                 "{activity} {}",
                 counted(entry_count / 2, "operation")
@@ -203,8 +205,8 @@ impl Observer for Console {
 
     fn milestone(&mut self, text: &str) {
         self.info(text);
-        // The progress bar covers only the main phase, in which clients send requests. A later milestone starts a phase
-        // of unknown length, so switch to a spinner.
+        // The progress bar covers only the main phase, in which clients send requests. If the bar is already shown,
+        // this milestone starts a later phase, whose length is unknown. Switch to a spinner.
         if self.bar.is_some() {
             self.show_spinner(text.to_owned());
         }

@@ -33,10 +33,10 @@ pub struct FinishedRun {
     pub write_errors: Vec<String>,
     /// The directory of the run.
     pub directory: PathBuf,
-    /// Whether the user ended the run early. The verdict is then invalid if the partial history proves an anomaly, and
-    /// unknown otherwise.
+    /// Whether the user ended the run early. The verdict is then `Invalid` if the partial history proves an anomaly,
+    /// and `Unknown` otherwise.
     pub is_interrupted: bool,
-    /// Whether `--deny-warnings` was given.
+    /// Whether the user passed `--deny-warnings`, which treats warnings as failures.
     pub denies_warnings: bool,
     /// Whether the report pages have yet to be written.
     pub(super) has_pending_pages: bool,
@@ -70,8 +70,11 @@ impl FinishedRun {
     }
 }
 
-/// A `FinishedRun` together with the data that is needed to write its remaining files. Those files are the report pages
-/// and the history in formats other than EDN. They are written last because they are slow to write for a large run.
+/// A run that has been checked, but whose files have not all been written. `write_files` completes the files and
+/// returns the `FinishedRun`.
+///
+/// The remaining files are the report pages and the non-EDN copies of the history. They come last because they are slow
+/// to write for a large run.
 pub struct CheckedRun {
     pub(super) finished: FinishedRun,
     pub(super) directory: RunDirectory,
@@ -103,6 +106,7 @@ impl CheckedRun {
         if results.workload().verdict() != Verdict::Invalid || is_nondeterministic {
             return;
         }
+        // Because its `results` argument is `None`, this call only reads the messages.
         let (messages, _) =
             report::explain_first_anomaly(self.directory.path(), history, None, None);
         if let Some(messages) = messages.filter(|table| !table.is_truncated()) {
@@ -112,7 +116,7 @@ impl CheckedRun {
     }
 
     /// Writes the results, the log and the `latest` links. Scripts expect these files to exist once the verdict has
-    /// been printed. If the run is not valid, this method first searches the run's messages for the cause.
+    /// been printed. If the verdict is not `Valid`, this method first searches the run's messages for the cause.
     pub fn explain_and_write_results(&mut self) {
         let skips_messages = self.should_skip_messages();
         let CheckedRun {
@@ -133,6 +137,7 @@ impl CheckedRun {
             *messages = message_table;
             finished.write_errors.extend(read_errors);
         }
+        // The graphs and the timeline have not been written yet, so there are no errors to record for them.
         report::record_report_status(&mut finished.results, None, None, None);
         let console = &mut self.console;
         self.interrupts.run_uninterrupted(|| {
@@ -188,6 +193,7 @@ impl CheckedRun {
                     (None, vec![note])
                 }
                 None => {
+                    // Because its `results` argument is `None`, this call only reads the messages.
                     report::explain_first_anomaly(directory.path(), history, Some(&journal), None)
                 }
             };

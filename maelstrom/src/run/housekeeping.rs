@@ -1,5 +1,6 @@
 //! Tracks the test runs that this process saves in the directory `store/`. Eddy uses this information to warn about a
-//! large store, and to delete outdated runs in `--watch` mode. That mode reruns the test whenever the program changes.
+//! large store, and to delete outdated runs in `--watch` mode. That mode reruns the test whenever the node program
+//! changes.
 
 use std::fs::{self, Metadata};
 use std::io::ErrorKind;
@@ -47,12 +48,12 @@ pub fn register_run(directory: &Path) {
     HAS_STORE_GROWN.store(true, Ordering::Relaxed);
 }
 
-/// The directories of the runs that the previous `--watch` iteration stored.
+/// The directories of the runs that the previous `--watch` iteration saved.
 #[derive(Default)]
 pub struct PreviousRuns(Vec<PathBuf>);
 
 impl PreviousRuns {
-    /// Deletes the previous runs if this process has stored new runs since the last call. The new runs then become the
+    /// Deletes the previous runs if this process has saved new runs since the last call. The new runs then become the
     /// previous runs.
     pub fn delete_if_superseded(&mut self) {
         let new_runs =
@@ -73,7 +74,8 @@ impl PreviousRuns {
     }
 }
 
-/// Prints a notice if this process has added a run and the store exceeds 1 GB. The notice is printed at most once.
+/// Prints a notice if the store exceeds 1 GB. The store is measured only after this process has added a run, and the
+/// notice is printed at most once.
 pub fn warn_if_store_is_large() {
     if IS_NOTICE_PRINTED.load(Ordering::Relaxed) || !HAS_STORE_GROWN.swap(false, Ordering::Relaxed)
     {
@@ -90,7 +92,7 @@ pub fn warn_if_store_is_large() {
     }
 }
 
-/// Returns the total size of the files below a directory. Links and unreadable entries are skipped.
+/// Returns the total size of the files in a directory tree. Symbolic links and unreadable entries are skipped.
 fn directory_size(directory: &Path) -> u64 {
     let entries = WalkDir::new(directory).into_iter().flatten();
     let files = entries

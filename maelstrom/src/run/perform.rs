@@ -1,5 +1,5 @@
-//! Runs a node program once in real or virtual time, and checks the run. Writes the run's files to the *store*, the
-//! directory that holds all runs.
+//! Runs one test of a node program, in real or virtual time, and checks the result. Writes the run's files to the
+//! *store*, the directory that holds all runs.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -20,14 +20,14 @@ use crate::steering::InteractiveSteering;
 use eddy_bench::host::{Interrupted, Interrupts, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
-/// The connection between a run in progress and the users who watch and control it in a browser.
+/// Connects a run in progress to the browsers in which users watch and control it.
 pub struct LiveSession<'a> {
     /// The web server that shows the run.
     pub live: &'a Live,
     /// The source of the commands that users send to the cluster, such as faults to inject.
     pub commands: InteractiveSteering,
-    /// This is `Some` if the run resumes an earlier run from some point. It holds the events that were recorded up to
-    /// that point, and a shell command that resumes from there.
+    /// This is `Some` if the run resumes an earlier run partway through. The tuple holds the events that were recorded
+    /// before the resume point, and the shell command for resuming at that point.
     pub prefix: Option<(RecordedPrefix, String)>,
 }
 
@@ -69,8 +69,8 @@ pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<
 }
 
 /// Performs one run and checks it. If `session` is given, users can watch and control the run. When this function
-/// returns, the store contains the verdict, the operations and the messages. A file that cannot be written does not
-/// affect the verdict, and is reported in [`FinishedRun::write_errors`].
+/// returns, the store contains the verdict, the operations and the messages. A failure to write a file does not affect
+/// the verdict, and is reported in [`FinishedRun::write_errors`].
 ///
 /// Ctrl-C or SIGTERM ends the run early, and the history so far is still checked. A second signal stops the check too.
 /// This process then prints the verdict `unknown` in the format that `output` selects, and exits.
@@ -99,8 +99,8 @@ pub fn run_and_check(
         housekeeping::create_run(spec.workload.name()).context("cannot store the run")?;
     let mut replay_spec = spec.clone();
     if session.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
-        // The run will write a schedule file that lists the commands it executes, such as fault injections. A replay
-        // needs those commands, so the replay's command line must include `--schedule` with that file.
+        // This run executes commands, such as fault injections, and records them in a schedule file. A replay needs the
+        // same commands, so its command line must pass that file to `--schedule`.
         replay_spec.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
     let run_plan = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
@@ -109,7 +109,8 @@ pub fn run_and_check(
         record.command = Some(resume_command.clone());
     }
     let mut write_errors = warnings_for_failed_writes([directory.begin(&record)]);
-    // If the user quits before the run ends, the hook stores the run as interrupted, with an unknown verdict.
+    // Install a hook in case the user quits before the run ends. The hook stores the verdict `unknown`, and marks the
+    // run as interrupted (the argument `true`).
     unchecked::install_exit_hook(&interrupts, &directory, &record, true, output);
     let reporter = session
         .as_ref()
@@ -165,7 +166,7 @@ pub fn run_and_check(
         let _ = console.finish();
         return Err(failure);
     }
-    // Replace the hook, now that it is known whether the run itself was interrupted.
+    // The run has ended, so update the exit hook with whether the run was in fact interrupted.
     unchecked::install_exit_hook(&interrupts, &directory, &record, is_interrupted, output);
     if is_interrupted {
         // Store the verdict `unknown` right away. A user who has interrupted the run may also kill this process before
@@ -210,8 +211,8 @@ pub fn run_and_check(
     Ok(checked_run)
 }
 
-/// Checks the recorded history of a run. If the run is an official test of a Fly.io challenge, also compares its
-/// metrics with the challenge's limits.
+/// Checks the recorded history of a run. If the run's options match those of a Fly.io challenge, also compares the
+/// run's metrics with that challenge's limits.
 fn check_history(run_plan: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
     let history = &outcome.history;
     let net = outcome.net_stats();

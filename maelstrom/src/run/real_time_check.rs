@@ -1,4 +1,4 @@
-//! Checks whether a failure is the simulator's fault rather than the node's, by rerunning the test in real time.
+//! Reruns a failed test in real time, to find out whether the failure was caused by the simulator or by the node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,15 +11,16 @@ use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
 use crate::spec::{RunPlan, TestSpec};
 
-/// The time limit of the real-time check. The limit is short, because the check delays the result for every user whose
-/// node is broken. A short check is enough, because a node that is incompatible with the simulator fails immediately.
+/// The time limit of the real-time check. The limit is short, because users have to wait for the check even when the
+/// bug is in their own node. A short test is enough, because an incompatibility with the simulator shows up
+/// immediately.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
 
-/// Returns an explanation for the user if a simulated run crashed or stalled, but a short version of the same test
-/// passes in real time. Otherwise returns `None`.
+/// Follows up on a simulated run that crashed or stalled, by running a short version of the same test in real time.
+/// Returns an explanation for the user if that short test passes, and `None` otherwise.
 ///
 /// A pass in real time proves little on its own, because the short test could simply miss a rare bug. So this function
-/// first simulates the short test with two seeds, and continues only if both runs fail.
+/// first simulates the short test with two seeds, and starts the real-time run only if both simulated runs fail.
 pub fn explain_simulation_only_failure(
     spec: &TestSpec,
     seed: Seed,
@@ -89,6 +90,7 @@ fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
 
 fn crashes_or_stalls(run: &Run) -> bool {
     match run.failure() {
+        // A run that exceeds its message limit is aborted, but that does not count as a crash.
         Some(failure) => !failure.is::<TooManyMessages>(),
         None => run
             .warnings()

@@ -18,7 +18,8 @@ use crate::steering::{Command, ScheduledCommand};
 use eddy_bench::runner::Observer;
 use eddy_bench::trace::{LogLine, NodeState, StateReport};
 
-/// The name of the file that records a run's timed commands, such as the faults that viewers inject.
+/// The name of the file that records the commands given during a run, with their times. For example, a viewer can give
+/// a command to inject a fault.
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
 
 /// Writes the events of a run to the console and to files. If a file cannot be created, the run continues without it.
@@ -27,13 +28,14 @@ pub struct Recorder {
     history: Result<LineStream<Operation>>,
     /// The log of network messages, or `Ok(None)` after `take_message_log` has been called.
     messages: Result<Option<MessageLog>>,
-    /// The writer for `SCHEDULE_FILE`, or `None` if the run has neither a schedule nor viewers.
+    /// The writer for `SCHEDULE_FILE`, or `None` if the run cannot receive commands. Commands come from a predefined
+    /// schedule or from viewers.
     commands: Option<Result<LineStream<ScheduledCommand>>>,
     /// The directory of the run.
     directory: PathBuf,
-    /// `None` until a node reports its state.
+    /// The writer for the nodes' state reports. It is created when the first report arrives.
     states: Option<Result<LineStream<StateReport>>>,
-    /// `None` until a node logs a line.
+    /// The writer for the nodes' log lines. It is created when the first line arrives.
     node_log: Option<Result<LineStream<LogLine>>>,
     /// Sends events to the viewers. This is `None` outside of `eddy live`.
     reporter: Option<Reporter>,
@@ -51,7 +53,7 @@ impl Recorder {
         let messages = File::create(&messages)
             .map(|file| match &reporter {
                 None => MessageLog::new(file),
-                // `at_once` flushes after every line, so that viewers see each message immediately.
+                // `at_once` makes the log flush after every line, so that viewers see each message immediately.
                 Some(reporter) => MessageLog::new(reporter.tee_message_log(file)).at_once(),
             })
             .with_context(|| format!("{}", messages.display()));

@@ -14,8 +14,8 @@ use eddy_bench::runner::Observer;
 pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the seed does not control, such as a \
      file outside $EDDY_DATA_DIR and $TMPDIR, an environment variable, or the CPU's random number generator, so the replay command may give another result.";
 
-/// Replays the run with this seed, and compares the replayed messages with `messages`, the message log of the original
-/// run. Returns a description of the first difference, if any.
+/// Replays the run with this seed, and compares the replay's messages with those of the original run. `messages` is the
+/// original run's message log. Returns a description of the first difference, if any.
 ///
 /// # Errors
 ///
@@ -26,6 +26,7 @@ pub fn find_replay_difference(
     messages: &[u8],
 ) -> Result<Option<String>> {
     let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
+    // `replay_plan` skips the post-run convergence check, because only the messages are needed here.
     let replay = plan.simulate(plan.replay_plan())?;
     let replayed_messages = replay
         .message_log()
@@ -33,8 +34,9 @@ pub fn find_replay_difference(
     first_differing_message(messages, &replayed_messages)
 }
 
-/// Replays a stored run. If the replay differs from the stored run or fails, prints a warning. The warning is also
-/// returned, so that the caller can add it to the run's results.
+/// Replays a stored run. If the replay fails or differs from the stored run, prints a warning and also returns it. The
+/// caller can then add the warning to the run's results. Returns `None` if the runs match, or if the user interrupts
+/// the replay.
 pub fn verify_stored_replay(
     spec: &TestSpec,
     seed: Seed,

@@ -44,8 +44,8 @@ pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     Ok(result_from_simulation(spec, seed, &spec.simulate(seed)?))
 }
 
-/// Simulates a run as [`run_in_memory`] does. If the run fails its checks, this function replays it, and adds a warning
-/// if the replay behaves differently.
+/// Simulates a run as [`run_in_memory`] does. If the run fails, this function replays it to check that it is
+/// deterministic. A replay that behaves differently adds a warning to the result.
 ///
 /// # Errors
 ///
@@ -62,8 +62,9 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
     Ok(result)
 }
 
-/// Returns the `RunResult` for a run that ended with an error instead of a verdict. The node program is blamed for the
-/// error only if a node crashed or the program cannot be executed.
+/// Returns the `RunResult` for a run that ended with an error instead of a verdict. If a node crashed or its program
+/// cannot be executed, the result is `Aborted`, which blames the node. Any other error is attributed to the simulator
+/// or the test harness.
 pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let crash = error.downcast_ref::<Crashed>();
     let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
@@ -108,7 +109,7 @@ impl FinishedRun {
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
     let record = record(plan, &plan.test.config.command()?);
-    // `store` returns the path of a file in the run's directory.
+    // `store` returns the path of a file in the run's directory, so remove the file name afterward.
     let mut path = run.store(Path::new("store"), &record, Some(report::write))?;
     path.pop();
     Ok(path)

@@ -21,16 +21,17 @@ use crate::spec::{Reporting, TestSpec};
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`run_and_check`], except for a node crash. A crash instead produces a [`RunResult`] that
-/// is marked as aborted.
+/// Returns the same errors as [`run_and_check`], with one exception: if a node crashes, this function returns a
+/// [`RunResult`] that is marked as aborted.
 pub fn run_and_print(
     spec: &TestSpec,
     seed: Seed,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<RunResult> {
-    // A seed that failed with the previous build of the program may now pass by luck. To detect that, retry the seed
-    // with different random numbers for the nodes. If such a variation fails, run it instead.
+    // If this seed failed with an earlier build of the program, it may now pass by luck. To detect that, try
+    // *variations* of the run, which have the same requests and faults but give the nodes different random numbers. If
+    // a variation fails, run it in place of the original.
     let variation = find_failing_variation(spec, seed)?;
     let spec = variation.as_ref().unwrap_or(spec);
     let checked_run =
@@ -74,7 +75,7 @@ fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult
 }
 
 /// Writes the files of a run and prints its results. If the run is invalid and `--shrink` is set, this function first
-/// searches for a smaller run that also fails. If it finds one, it prints the smaller run's results instead.
+/// searches for a smaller run that also fails. If the search succeeds, the smaller run's results are printed instead.
 fn finish_run(
     spec: &TestSpec,
     seed: Seed,

@@ -22,7 +22,7 @@ const LINES_MAX: usize = 25;
 /// The maximum length of an explanation line, in characters. The HTML report has the full text.
 const LINE_CHARS_MAX: usize = 600;
 
-/// The prefix of the line that `bug_line` formats. That line appears if the verdict missed a bug.
+/// The prefix of the notice that appears if a warning proves a bug but the verdict is not `Invalid`.
 const NOT_SOLVED_PREFIX: &str = "NOT SOLVED";
 
 /// The maximum number of adversary moves in a summary. The adversary is a nemesis that watches the run to decide where
@@ -60,9 +60,9 @@ impl FinishedRun {
 }
 
 impl CheckedRun {
-    /// Prints the results of the run and writes its files. With `Output::Summary`, it prints first, because writing the
-    /// files of a large run takes a while. With the other output formats, it writes the files first, because that step
-    /// adds data to the results.
+    /// Prints the results of the run and writes its files. With `Output::Summary`, printing comes first, because
+    /// writing the files of a large run takes a while. With the other output formats, the files come first, because
+    /// writing them adds data to the results.
     pub fn print_and_write_files(self, output: Output) -> FinishedRun {
         if output != Output::Summary {
             let finished = self.write_files();
@@ -170,8 +170,8 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns a line that reports a missed bug, if there is one. A bug was missed if a warning proves it but the
-    /// verdict is not `Invalid`.
+    /// Returns a notice if the checker missed a bug. That is the case if a warning proves a bug (such as two leaders in
+    /// one term), but the verdict is not `Invalid`.
     fn missed_bug_line(&self) -> Option<String> {
         let bug = self
             .run
@@ -256,15 +256,15 @@ impl Summary<'_> {
         {
             text += &format!("; latency {median} ms median, {p99} ms p99, {max} ms max");
         }
-        // The stable latency of a value is the time until the value is visible to all later reads.
+        // The *stable latency* of a value is the time from its acknowledgment until it appears in all later reads.
         let stable_latency_ms = |quantile| stable_latency(&edn, quantile).map(rounded);
         if let (Some(median), Some(max)) = (stable_latency_ms(0.5), stable_latency_ms(1.0)) {
             text += &format!("; stable latency {median} ms median, {max} ms max");
         }
         for metric in self.results.workload().figures() {
-            // Omit the upper bounds on the stable latency, because they reflect only the gaps between reads. The
-            // cluster gets time to recover before the final reads, and that long gap makes the bounds look alarmingly
-            // high. The HTML report still shows the bounds.
+            // Omit the metrics that give an upper bound on the stable latency. These bounds reflect only the gaps
+            // between reads. There is a long gap before the final reads, while the cluster recovers, so the bounds look
+            // alarmingly high. The HTML report still shows the bounds.
             let is_bound = metric.name.starts_with("stable-latency-bound");
             if let Some(value) = metric.value.filter(|_| !is_bound) {
                 text += &format!("; {} {}", metric.name, rounded(value));
@@ -274,8 +274,8 @@ impl Summary<'_> {
     }
 }
 
-/// Formats a notice that Maelstrom's verdict does not account for `bug`. The caller prints the notice above the verdict
-/// line.
+/// Formats the notice for a warning that proves a bug. The notice explains that Maelstrom's verdict does not cover this
+/// bug. The caller prints the notice above the verdict line.
 pub fn bug_line(bug: &Warning) -> String {
     format!(
         "{NOT_SOLVED_PREFIX}: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",

@@ -1,4 +1,5 @@
-//! Stores and prints the verdict `unknown` when the user interrupts Eddy before the checkers finish.
+//! Handles a run whose history was not checked because the user interrupted Eddy. Such a run gets the verdict
+//! `unknown`.
 
 use super::console::print;
 use super::summary::verdict_line;
@@ -39,7 +40,8 @@ pub fn install_exit_hook(
     let (run, record) = (run.reopen(), record.clone());
     interrupts.set_exit_hook(move || {
         let (json, reason) = write_unknown_verdict(&run, &record, is_interrupted);
-        // Point the `latest` symlinks at this run. Ignore the returned warnings, because the process is about to exit.
+        // Update the `latest` symlinks to point to this run. Ignore any warnings from that, because the process is
+        // about to exit.
         run.link_latest();
         print(&match output {
             Output::Json => format!("{json:#}"),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use eddy_bench::runner::{Warning, WarningKind};
 
-/// The maximum number of nodes listed in a warning.
+/// The maximum number of node names in one line of the summary.
 const LISTED_NODES_MAX: usize = 3;
 
 /// Returns one line for each kind of warning. The line gives the total count, the affected nodes and a description of

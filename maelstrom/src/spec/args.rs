@@ -35,8 +35,8 @@ pub struct TestArgs {
 }
 
 impl TestArgs {
-    /// Parses the arguments that follow `eddy test`. The real command requires `--bin`, but this function does not.
-    /// `workbench` is the registry of workloads, each of which can define its own options.
+    /// Parses the arguments that follow `eddy test`. Unlike the `eddy test` command itself, this function does not
+    /// require `--bin`. `workbench` provides the workloads, each of which can define its own options.
     pub(super) fn parse(
         arguments: impl IntoIterator<Item = OsString>,
         workbench: &Workbench,
@@ -53,8 +53,8 @@ impl TestArgs {
         Ok(args)
     }
 
-    /// Returns the test configuration and the reporting options. Like Maelstrom, this method treats the positional
-    /// arguments (`words`) as arguments for the node program.
+    /// Returns the test configuration and the reporting options. As in Maelstrom, the positional arguments (`words`)
+    /// are passed to the node program. This method does not interpret them as challenge names.
     pub fn into_parts(mut self) -> (TestConfig, Reporting) {
         self.config.node_args.splice(..0, self.words);
         (self.config, self.reporting)
@@ -66,7 +66,8 @@ impl TestConfig {
     ///
     /// # Errors
     ///
-    /// Returns an error if `eddy test` does not accept an argument, or if a suite cannot use it, as with `--bin`.
+    /// Returns an error if `eddy test` does not accept an argument, or if the argument is not allowed in a suite (for
+    /// example, `--bin`).
     pub fn from_suite_options(arguments: &[String], workbench: &Workbench) -> Result<TestConfig> {
         let (config, reporting) =
             TestArgs::parse(arguments.iter().map(Into::into), workbench)?.into_parts();
@@ -137,14 +138,15 @@ pub fn workload_option_values(
 ) -> BTreeMap<String, String> {
     let names = all_options(workloads).into_keys();
     let values = names.filter_map(|name| {
-        // Some commands do not define the workload options, so `get_one` could panic here.
+        // Use `try_get_one`, because `get_one` could panic for a subcommand that lacks the workload options.
         let value = matches.try_get_one::<String>(&name).ok()??.clone();
         Some((name, value))
     });
     values.collect()
 }
 
-/// Maps the name of each workload option to its specification and the names of the workloads that declare it.
+/// Returns all workload options by name. Each value holds the option's specification and the names of the workloads
+/// that declare the option.
 fn all_options(workloads: &Workloads) -> BTreeMap<String, (OptionSpec, Vec<String>)> {
     let mut options: BTreeMap<String, (OptionSpec, Vec<String>)> = BTreeMap::new();
     for workload in workloads.iter() {

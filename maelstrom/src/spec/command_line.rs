@@ -79,8 +79,8 @@ impl TestConfig {
             .map(|(name, _)| name.to_owned())
             .collect();
         let mut add_option = |name: &str, value: Option<String>| match value {
-            // Join the name and the value with `=`. If this value were a separate word, the parser would mistake it for
-            // another option, or for an argument of the node program.
+            // Join the name and the value with `=`. As a separate word, a value such as `-1` would be parsed as another
+            // option. A separate `true` or `false` would be parsed as an argument of the node program.
             Some(value) if value.starts_with('-') || value.parse::<bool>().is_ok() => {
                 words.push(format!("{name}={value}"));
             }
@@ -138,7 +138,7 @@ impl TestSpec {
             (value != default).then_some(value)
         }
         let (config, settings) = (self.config.clone(), &self.settings);
-        // Get the workload's default settings, to compare the test's settings with.
+        // `with_unknown_nodes` returns the workload's default settings. The nodes are handled separately below.
         let defaults = Settings::with_unknown_nodes(&*self.workload);
         let node_count = settings.nodes.len();
         let clients = non_default(
@@ -157,12 +157,13 @@ impl TestSpec {
             latency: config.latency.filter(|latency| *latency > 0),
             latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
             nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval()),
-            // An empty list of faults is normally the default. With `--swarm`, the default is all faults, so an empty
-            // list must be kept.
+            // Omit an empty list of faults, because that is the default. The exception is `--swarm`, where the default
+            // is all faults.
             nemesis: config
                 .nemesis
                 .filter(|list| config.swarm || !list.is_empty()),
-            // The default mode, `upstream`, behaves like Maelstrom.
+            // `upstream` is the default mode of the `lww-kv` service. In that mode, the service behaves like
+            // Maelstrom's.
             lww_kv: config.lww_kv.filter(|mode| mode != "upstream"),
             workload_options: settings
                 .options

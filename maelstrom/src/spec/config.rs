@@ -44,15 +44,16 @@ pub struct TestConfig {
 
     /// Let each seed choose the cluster, the load and the faults
     ///
-    /// With a challenge, Eddy limits the choices and stops at the first bug, or after 1 minute (3 minutes if not
-    /// simulated); --nemesis adds faults. With -w, the limits are --node-count, --concurrency, --latency and --nemesis.
+    /// For a challenge, Eddy decides what a seed may choose, and --nemesis allows more faults. Eddy stops at the first
+    /// bug, or after 1 minute (3 minutes if not simulated). With -w, the options --node-count, --concurrency, --latency
+    /// and --nemesis limit what a seed may choose.
     #[arg(long, conflicts_with = "schedule", display_order = 2)]
     pub swarm: bool,
 
     /// Run N seeds, or seeds A to B, in parallel
     ///
-    /// Seeds start at 1, or at --seed. Official tests skip seeds that would not exercise a partition. With -w, failures
-    /// are grouped by anomaly, and --simulate is implied unless --swarm is given.
+    /// Seeds start at 1, or at --seed. If a challenge's official test has partitions, Eddy skips seeds that would not
+    /// exercise them. With -w, failures are grouped by anomaly, and --simulate is implied unless --swarm is given.
     #[arg(long, value_name = "N|A..B", allow_hyphen_values = true, conflicts_with_all = ["test_count", "shrunk"], display_order = 3)]
     pub seeds: Option<Seeds>,
 
@@ -96,8 +97,8 @@ pub struct TestConfig {
     #[arg(long, help_heading = CLUSTER_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
     pub init_timeout: Option<Duration>,
 
-    /// What lww-kv does with merged state: "upstream" discards it, as Maelstrom does; "merging" keeps it [default:
-    /// upstream]
+    /// Whether the replicas of the lww-kv service keep the result of a merge ("merging") or discard it, as in Maelstrom
+    /// ("upstream") [default: upstream]
     #[arg(long, help_heading = CLUSTER_HEADING, value_name = "MODE", value_parser = ["upstream", "merging"])]
     pub lww_kv: Option<String>,
 
@@ -121,8 +122,8 @@ pub struct TestConfig {
     #[arg(long, help_heading = FAULTS_HEADING, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
 
-    /// Simulate, and randomly pause threads and goroutines at locks and writes to expose races within a node. Use
-    /// several clients per node, such as --concurrency 4n, so that requests overlap
+    /// Expose races within a node by randomly pausing its threads and goroutines at lock and write operations. Implies
+    /// --simulate. Use several clients per node, such as --concurrency 4n, so that requests overlap
     #[arg(long, help_heading = FAULTS_HEADING)]
     pub preempt: bool,
 
@@ -138,7 +139,7 @@ pub struct TestConfig {
     #[arg(long, help_heading = RUNS_HEADING, value_name = "N", allow_negative_numbers = true, value_parser = parse_positive)]
     pub test_count: Option<u64>,
 
-    /// Replay the smaller run that --shrink found; copy the token from its replay command
+    /// Replay the smaller run that --shrink found; copy TOKEN from the command that --shrink printed
     #[arg(long, help_heading = RUNS_HEADING, value_name = "TOKEN", requires = "seed")]
     pub shrunk: Option<Reduction>,
 
@@ -257,7 +258,7 @@ impl TestConfig {
         self.nemesis.iter().flatten().any(|fault| fault == name)
     }
 
-    /// Returns whether any fault kills or pauses nodes. Such a node cannot answer its clients.
+    /// Returns whether any fault kills or pauses nodes. A killed or paused node cannot answer its clients.
     pub fn stops_nodes(&self) -> bool {
         self.has_fault(KILL_FAULT) || self.has_fault("pause")
     }

@@ -1,8 +1,8 @@
 //! Turns the command line of a test into a plan for each run.
 //!
-//! This takes three steps. First, the arguments are parsed into a [`TestConfig`], which may be merged with other
-//! configurations. Second, the configuration is *resolved* into a [`TestSpec`]: defaults are filled in, and the options
-//! are validated. Third, the specification is combined with a seed to give the [`RunPlan`] for one run.
+//! This takes three steps. First, the arguments are parsed into a [`TestConfig`]. Second, the configuration is
+//! *resolved* into a [`TestSpec`]: defaults are filled in, and the options are validated. Third, the `TestSpec` is
+//! combined with a seed to give the [`RunPlan`] for one run.
 
 pub mod args;
 mod command_line;
@@ -62,8 +62,8 @@ pub struct TestSpec {
     pub latency: Latency,
     /// The timed commands to execute during the run, such as the contents of the `--schedule` file.
     pub commands: Option<steering::Schedule>,
-    /// The suites for the official Fly.io challenges that match this test. The run summary shows each challenge's
-    /// performance limits.
+    /// The official Fly.io challenges that match this test. Each `Suite` holds one challenge's performance targets,
+    /// which the run summary shows.
     pub official_suites: Vec<Suite>,
     /// The maximum number of messages that the nodes may send in total. A simulated run aborts when it reaches this
     /// limit.
@@ -172,14 +172,15 @@ impl TestConfig {
             config: self,
             official_suites: Vec::new(),
         };
+        // `--shrunk TOKEN` replays a minimized run. Build a plan now, only to check that the token is valid.
         if spec.config.shrunk.is_some() {
             RunPlan::new(&spec, spec.config.first_seed())?;
         }
         Ok(spec)
     }
 
-    /// Checks that there is at least one client per node if the test uses the *adversary*. The adversary is a nemesis
-    /// that chooses its faults by watching the run. It needs the clients because it sends requests of its own.
+    /// If the test uses the *adversary*, checks that there is at least one client per node. The adversary is a nemesis
+    /// that watches the run to choose its faults. It also uses the clients to send requests of its own.
     fn check_adversary(&self, settings: &Settings) -> Result<(), String> {
         let (clients, nodes) = (settings.concurrency, settings.nodes.len());
         if self.adversary().is_some() && clients < nodes {

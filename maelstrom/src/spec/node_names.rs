@@ -9,9 +9,9 @@ use eddy_bench::limits::NODES;
 /// The maximum length of a node name, in bytes. Node names are also used as file names.
 const NAME_BYTES_MAX: usize = 64;
 
-/// Returns the node names of a test. With `--node-count`, the names are `n0`, `n1` and so on, and the other options are
-/// ignored, as in Maelstrom. Otherwise the names come from `--node`, `--nodes` and `--nodes-file`. If none of these
-/// options is given, the names are `n1` to `n5`.
+/// Returns the node names of a test. As in Maelstrom, `--node-count` takes precedence, and gives the names `n0`, `n1`
+/// and so on. Without it, the names come from `--node`, `--nodes` and `--nodes-file`. If none of these options is
+/// given, the names are Maelstrom's defaults, `n1` to `n5`.
 ///
 /// # Errors
 ///
@@ -61,8 +61,8 @@ fn explicit_names(config: &TestConfig) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-/// Returns the names in the text of a `--nodes-file`. Maelstrom expects one name per line. Eddy also accepts quotes
-/// around names, and spaces, commas or semicolons between them. A line that begins with `#` is a comment.
+/// Returns the names in the text of a `--nodes-file`. Maelstrom expects one name per line. Eddy also accepts names that
+/// are quoted, or separated by spaces, commas or semicolons. A line that begins with `#` is a comment.
 fn names_in_file(text: &str) -> impl Iterator<Item = &str> {
     let lines = text
         .lines()
@@ -73,8 +73,8 @@ fn names_in_file(text: &str) -> impl Iterator<Item = &str> {
     names.filter(|name| !name.is_empty())
 }
 
-/// Rejects invalid names. A node's name becomes part of the paths of its log and its data directory. A name such as
-/// `../x` would let those paths escape the run directory.
+/// Rejects invalid names. Eddy uses a node's name in the paths of the node's log file and data directory. With a name
+/// such as `../x`, those paths would lead outside the run directory.
 fn validate_name(name: &str) -> Result<(), String> {
     let is_allowed = |c: char| c.is_alphanumeric() || "-_.".contains(c);
     let problem = if name.is_empty() {

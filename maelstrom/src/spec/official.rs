@@ -1,5 +1,4 @@
-//! Determines whether a test has the same options as one of Fly.io's official tests. This also works for a run that was
-//! saved earlier.
+//! Determines whether a new test or a stored run has the same options as one of Fly.io's official tests.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -83,7 +82,7 @@ pub struct Conditions {
 
 impl Conditions {
     /// Returns the conditions of an Eddy or Maelstrom run. Returns `None` if the run used `--schedule`, `--from`,
-    /// `--swarm`, `--preempt` or `--shrunk`, because the record does not fully describe such a run.
+    /// `--swarm`, `--preempt` or `--shrunk`, because `record` does not fully describe such a run.
     pub fn of(record: &RunRecord) -> Option<Conditions> {
         let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
         let mut options = words.iter().take_while(|word| *word != "--");
@@ -110,7 +109,8 @@ impl Conditions {
             .collect()
     }
 
-    /// Normalizes the options in `record`. Unlike `of`, this ignores the record's command line.
+    /// Normalizes the options in `record`. Unlike `Conditions::of`, this function does not check the recorded command
+    /// line.
     fn from_options(record: &RunRecord) -> Conditions {
         let mut faults = record.faults.clone();
         faults.sort();
@@ -139,8 +139,8 @@ impl Conditions {
     }
 }
 
-/// Returns the options of the run's workload, with defaults filled in. The record's own list is not suitable, because
-/// Maelstrom records the options of all workloads and omits some default values.
+/// Returns the options of the run's workload, with defaults filled in. `record.options` cannot be used directly,
+/// because Maelstrom also records the options of other workloads, and omits some default values.
 pub fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
     let Ok(workload) = Workloads::default().find(&record.workload) else {
         return record.options.clone();

@@ -6,24 +6,25 @@ use super::{RunPlan, combined_stamp};
 use eddy_bench::host::Command;
 use eddy_bench::store::RunRecord;
 
-/// Builds the record for a run. `command` is the command that starts a node. The run's start time is set to the current
-/// time.
+/// Builds the record for a run. `command` is the command that starts a node. The record gives the current time as the
+/// run's start time.
 pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
     let (spec, seed) = (run.test, run.seed);
     let config = &spec.config;
     let program = command.program.display().to_string();
     let faults = run.fault_names();
-    // Record the interval between faults only if some fault runs on a timer. In a swarm (a series of randomized runs),
-    // the seed chooses the faults, so the configured interval is not recorded.
+    // The configured interval between faults matters only if some fault runs on a timer. It does not apply with
+    // `--swarm`, because each seed then chooses its own faults.
     let has_fault_interval = !config.timed_faults().is_empty() && !config.swarm;
     RunRecord {
         eddy: crate::VERSION.to_owned(),
         description: format!("seed {seed}: {}", run.summary()),
         label: config.label.clone(),
+        // The `eddy` command line that reproduces this run.
         command: Some(command_line(spec, seed)),
         program: [&[program][..], &command.arguments].concat(),
-        // A *stamp* holds the size and modification time of the program's files. It shows whether the program has
-        // changed.
+        // The *stamp* holds the size and modification time of the program's files. Eddy uses it to detect that the
+        // program has changed since the run.
         program_stamp: Some(combined_stamp(config)),
         latency_dist: Some(run.latency.distribution().to_string()),
         fault_interval_s: has_fault_interval.then_some(config.nemesis_interval().as_secs_f64()),

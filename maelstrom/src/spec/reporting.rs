@@ -18,7 +18,7 @@ pub struct Reporting {
     #[arg(long, help_heading = RUNS_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_positive, requires = "shrink")]
     pub shrink_for: Option<u64>,
 
-    /// Also print each seed's verdict (or all results as EDN, for a single run with -w)
+    /// Also print each seed's verdict. With -w and one seed, print all results as EDN
     #[arg(long, short = 'v', help_heading = OUTPUT_HEADING, conflicts_with = "json")]
     pub verbose: bool,
 

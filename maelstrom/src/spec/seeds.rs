@@ -9,7 +9,7 @@ use std::str::FromStr;
 pub enum Seeds {
     /// How many consecutive seeds to use. The count is at least 1.
     Count(u64),
-    /// A nonempty range of seeds. On the command line, `201..400` includes both ends.
+    /// A nonempty range of seeds. On the command line, a range such as `201..400` includes both ends.
     Range(RangeInclusive<u64>),
 }
 

@@ -11,9 +11,8 @@ pub fn combined_stamp(config: &TestConfig) -> String {
     Vec::from_iter(program_and_argument_stamps(config).into_iter().flatten()).join(" ")
 }
 
-/// Returns the stamp of the node program, followed by the stamp of each of its arguments. An argument can be the path
-/// of a file, for example if the program is an interpreter and the argument is a script. For any other argument, the
-/// stamp is `None`.
+/// Returns the stamp of the node program, followed by one stamp per argument. Arguments matter because they can name
+/// files, such as the script that an interpreter runs. The stamp is `None` if the argument is not a file.
 ///
 /// This function cannot detect changes to other files that the program loads.
 pub fn program_and_argument_stamps(config: &TestConfig) -> Vec<Option<String>> {

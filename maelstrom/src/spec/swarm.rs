@@ -5,14 +5,15 @@ use super::TestSpec;
 use crate::simulation::{FaultKind, Swarm};
 use crate::workload::Settings;
 
-/// The fraction of a swarm's seeds that use the *adversary*, if `--nemesis` lists both the adversary and random network
-/// faults. The adversary is a nemesis that watches the run to choose its faults. If `--nemesis` lists the adversary but
-/// no random network faults, every seed uses the adversary.
+/// The fraction of a swarm's runs that use the *adversary*, a nemesis that chooses faults by watching the run.
+///
+/// This fraction applies if `--nemesis` lists both the adversary and random network faults. If the option lists the
+/// adversary but no random network faults, every run uses the adversary.
 const ADVERSARY_SEED_FRACTION: f64 = 0.5;
 
 impl TestSpec {
     /// Returns the fault kinds that a swarm samples from. These are the kinds listed in `--nemesis`. If that option is
-    /// absent, the swarm uses all kinds, but includes clock skew only in simulated runs.
+    /// absent, simulated runs use all kinds, and other runs use all kinds except clock skew.
     pub(super) fn swarm_fault_kinds(&self) -> Vec<FaultKind> {
         let is_allowed = |kind: &FaultKind| {
             let is_possible = self.config.is_simulated() || *kind != FaultKind::ClockSkew;
@@ -28,9 +29,8 @@ impl TestSpec {
             .div_ceil(self.settings.nodes.len())
     }
 
-    /// Returns the settings for a cluster of the first `count` nodes. The number of clients per node starts at
-    /// `clients_min`, and increases until the workload accepts the settings. It never exceeds the number that the test
-    /// specifies.
+    /// Returns the settings for a cluster of the first `count` nodes. Uses the smallest number of clients per node that
+    /// the workload accepts. That number is at least `clients_min`, and at most the number in the test's options.
     pub(super) fn settings_for_cluster(&self, count: usize, clients_min: usize) -> Settings {
         let with_clients = |per_node: usize| Settings {
             nodes: self.settings.nodes[..count].to_vec(),
@@ -50,13 +50,13 @@ impl TestSpec {
             let settings = self.settings_for_cluster(*count, self.clients_per_node());
             self.workload.validate(&settings).is_ok()
         };
-        // Start at two nodes. A single node replicates nothing, and a solution designed for a cluster might not work
-        // with only one node.
+        // Use at least two nodes if possible. A single node replicates nothing, and a solution designed for a cluster
+        // might not work with only one node.
         let nodes_min = (2..nodes_max).find(can_run).unwrap_or(nodes_max);
         let allowed_kinds = self.swarm_fault_kinds();
         let mut excluded_kinds = FaultKind::ALL.to_vec();
         excluded_kinds.retain(|kind| !allowed_kinds.contains(kind));
-        // `is_made_by_adversary` is true for the network faults, which the adversary can also inject.
+        // `is_made_by_adversary` identifies the network faults, because the adversary injects those kinds of faults.
         let adversary_fraction = if self.config.adversary().is_none() {
             0.0
         } else if allowed_kinds.iter().any(|kind| kind.is_made_by_adversary()) {
@@ -71,7 +71,7 @@ impl TestSpec {
             .nodes(nodes_min..=nodes_max)
             .clients_per_node(1..=self.clients_per_node())
             .rate(rate..=rate)
-            // The last third of the run is free of faults, as in `Swarm::of`.
+            // The last third of each run is free of faults, as in a default swarm.
             .time_limit(time_limit, time_limit / 3)
             .adversary(adversary_fraction)
             .without(&excluded_kinds);

@@ -7,7 +7,8 @@ use std::time::Duration;
 use crate::workload::Settings;
 use eddy_bench::limits::{CLIENTS, Limit, MILLISECONDS, NODES, SECONDS_OR_RUNS};
 
-/// The number of client threads, in total or per node.
+/// The number of client threads, in total or per node. On the command line, the suffix `n` means "per node", as in
+/// `2n`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Concurrency {
     pub count: usize,
@@ -58,7 +59,8 @@ fn parse_positive_up_to(limit: Limit, text: &str) -> Result<u64, String> {
     parse_validated(text, is_valid, &format!("a positive integer up to {limit}"))
 }
 
-/// Parses a positive integer. Options that take a number of seconds or a number of runs use this parser.
+/// Parses a positive integer that counts either seconds or runs. Both counts have the same upper limit,
+/// `SECONDS_OR_RUNS`.
 pub fn parse_positive(text: &str) -> Result<u64, String> {
     parse_positive_up_to(SECONDS_OR_RUNS, text)
 }
@@ -68,8 +70,8 @@ pub fn parse_node_count(text: &str) -> Result<u64, String> {
     parse_positive_up_to(NODES, text)
 }
 
-/// Checks that the number of client threads does not exceed `CLIENTS`. Parsing `--concurrency` cannot check this,
-/// because the total also depends on the node count and the workload.
+/// Checks that the number of client threads does not exceed the limit `CLIENTS`. The parser for `--concurrency` cannot
+/// check this, because the total also depends on the node count and the workload.
 pub fn check_clients(settings: &Settings) -> Result<(), String> {
     let (clients, nodes) = (settings.concurrency, settings.nodes.len());
     if CLIENTS.is_exceeded_by(clients) {
@@ -130,7 +132,7 @@ pub fn parse_label(text: &str) -> Result<String, String> {
 }
 
 /// Rejects arguments that begin with a typographic dash. Such an argument is usually an option that was copied from a
-/// web page. Without this check, Eddy would not recognize the option, and would pass it to the node program.
+/// web page. Without this check, Eddy would treat it as an argument for the node program.
 pub fn reject_typographic_dashes(arguments: &[String]) -> Result<(), String> {
     const DASHES: [(char, &str); 4] = [
         ('\u{2013}', "an en dash"),

@@ -1,6 +1,6 @@
-//! Defines suites. A suite is a test configuration together with targets for the test's metrics. There are two kinds of
-//! targets. A *limit* is set by Fly.io for one of its challenges. A *goal* is set by the suite's author, in the table
-//! `ours` (see the example below).
+//! Defines suites. A *suite* is a test configuration together with targets for the test's metrics. There are two kinds
+//! of targets. A *limit* is an official requirement of one of Fly.io's distributed systems challenges. A *goal* is
+//! chosen by the suite's author, and is listed under the key `ours` (see the example below).
 //!
 //! A suite runs on Eddy, on Maelstrom or on both, with the same program and the same options. The built-in suites
 //! include Fly.io's challenges with their official options. Users can write their own suites in the same format:
@@ -8,7 +8,7 @@
 //! ```toml
 //! [[suite]]
 //! name = "gossip-25"                  # a prefix such as "gossip" selects a group of suites
-//! bin = "my-node"                     # a path, relative to the file or to --bin-dir
+//! bin = "my-node"                     # the node program, relative to the suite file or to --bin-dir
 //! args = ["--fanout", "3"]            # the node's arguments, as a string or a list
 //! options = "-w broadcast --node-count 25 --rate 100 --latency 100"
 //! ours = { ok = 1.0, msgs_per_op = 20, max = 600, lost-count = 0 }
@@ -57,8 +57,8 @@ pub struct Suite {
     /// How a missed goal is treated.
     #[serde(skip)]
     pub goal_policy: GoalPolicy,
-    /// Whether the program is this project's final solution to the challenge, or the simple one-file version of that
-    /// solution.
+    /// True if the program is one of two solutions that this project provides for the challenge: the final solution or
+    /// the simple one-file solution.
     #[serde(skip)]
     pub is_final_or_simple_solution: bool,
 }
@@ -69,12 +69,12 @@ pub enum GoalPolicy {
     /// A missed goal fails the suite.
     #[default]
     Enforced,
-    /// A missed goal fails the suite in simulated runs. In real-time runs, this variant behaves like
-    /// [`GoalPolicy::ReportOnly`], because the built-in goals are too tight to allow for timing jitter.
+    /// A missed goal fails the suite in simulated runs. Before a real-time run, this policy is replaced with
+    /// [`GoalPolicy::ReportOnly`], because timing jitter alone could cause the run to miss a built-in goal.
     EnforcedInSimulation,
     /// A missed goal is reported, but does not fail the suite.
     ReportOnly,
-    /// A missed goal is ignored, because the goals were set for a different program than the one under test.
+    /// A missed goal is ignored, because the goals were not set for the program under test.
     Waived,
 }
 
@@ -237,7 +237,8 @@ impl Suite {
         self.challenge.as_deref().unwrap_or(&self.name)
     }
 
-    /// Returns the path of the lesson (the challenge's README) for a built-in suite, relative to the project root.
+    /// Returns the path of a built-in suite's lesson, which is the challenge's README. The path is relative to the
+    /// project root.
     pub fn lesson(&self) -> String {
         format!("challenges/{}/README.md", self.bin)
     }

@@ -1,7 +1,8 @@
 //! Locates the node programs for test suites, and adapts the built-in suites to the program that the user chooses.
 //!
-//! Eddy ships with a *bundled* program for each challenge. The challenge's lesson develops a solution in *steps*, and
-//! the bundled program can run each step. By default, it runs the *final solution*.
+//! Eddy ships with a *bundled* program for each challenge. The challenge's lesson (its `README.md`) presents a series
+//! of implementations, called *steps*. The bundled program can run any step. By default, it runs the lesson's *final
+//! solution*.
 
 use std::path::{Path, PathBuf};
 
@@ -23,8 +24,8 @@ pub fn selects_step(arg: &str) -> bool {
 
 impl Suite {
     /// Adapts built-in suites to the user's `--bin`, `--bin-dir` and node arguments. A built-in suite can have node
-    /// arguments and performance goals of its own. Both are meant only for the final solution, so they are not applied
-    /// to other programs.
+    /// arguments and performance goals of its own. Both are meant only for the final solution. They do not apply to any
+    /// *other program*, meaning the user's own program or a different step.
     pub fn adapt(
         mut suites: Vec<Suite>,
         bin: Option<&Path>,

@@ -1,5 +1,5 @@
-//! The strategies that `eddy test NAME --swarm` uses to find bugs in a solution. A *swarm* consists of many short runs.
-//! Each run has its own seed, which determines the cluster and the faults.
+//! The bug-finding strategies of `eddy test NAME --swarm`. A *swarm* consists of many short runs. Each run has its own
+//! seed, which determines the cluster and the faults.
 
 use super::Suite;
 use crate::nemesis::Adversary;
@@ -16,7 +16,7 @@ const SLOW_NETWORK_FAULT: &str = "delay";
 /// A way of searching for bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Strategy {
-    /// Uses the adversary, a nemesis that watches the run to choose its faults. Finds bugs that require a specific
+    /// Uses the adversary, a nemesis that chooses faults based on what it observes. Finds bugs that require a specific
     /// sequence of events.
     Adversary,
     /// Injects faults at random. Finds shallow bugs sooner than the adversary does, and exercises all of the workload's
@@ -24,7 +24,8 @@ pub enum Strategy {
     RandomFaults,
     /// Sends many concurrent requests, without faults. Finds race conditions within a node.
     HighLoad,
-    /// Injects no faults. After an inconclusive run, this strategy checks whether the cluster works at all.
+    /// Injects no faults. If another strategy's run is inconclusive, a run without faults shows whether the cluster
+    /// works at all.
     NoFaults,
 }
 
@@ -41,14 +42,14 @@ impl Strategy {
 
 /// The cluster size and the faults that a solution must handle.
 pub struct Requirements {
-    /// The maximum cluster size, request rate and run duration that the workload specifies for a swarm.
+    /// The size of a swarm run for this workload: the request rate, the duration and the maximum number of nodes.
     pub scale: Scale,
-    /// The number of nodes in the suite (the named test that the swarm is based on).
+    /// The suite's node count. A *suite* is a named test, and each swarm is based on one.
     pub nodes: usize,
     /// The suite's faults, plus the faults that the user requested.
     pub faults: Vec<String>,
-    /// Whether the solution must tolerate partitions, regardless of `faults`. For example, an earlier part of the same
-    /// challenge may have required partition tolerance.
+    /// Whether the solution must tolerate partitions, even if `faults` does not include them. For example, challenge 3d
+    /// has no partitions, but it builds on 3c, which does.
     pub must_tolerate_partitions: bool,
 }
 
@@ -57,8 +58,8 @@ impl Requirements {
     pub fn rotation(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
         let scale = self.scale;
-        // Runs whose seed is a multiple of 4 also use `--preempt`. Each sequence has an odd length, so that every
-        // strategy gets some of those seeds.
+        // Every fourth seed also enables `--preempt`, which pauses threads at random. Each sequence has an odd length,
+        // so those seeds fall on every position in turn, and every strategy gets some of them.
         match (self.nodes, self.may_lose_messages(), scale.has_leader) {
             (1, ..) if self.faults.is_empty() => &[H],
             (1, ..) | (_, false, _) => &[R, H, R],
@@ -104,14 +105,13 @@ impl Requirements {
         };
         let Scale { rate, seconds, .. } = scale;
         match strategy {
-            // Double the time limit, so that even a cluster with slow elections faces about ten attacks by the
-            // adversary.
+            // Double the time limit, so that the adversary can attack about ten times even if elections are slow.
             Strategy::Adversary if scale.has_leader => {
                 build_config(nodes, 2, rate / 2, 2 * seconds)
             }
             Strategy::Adversary => build_config(nodes, 2, rate / 2, seconds),
             Strategy::RandomFaults => build_config(nodes, 4, rate, seconds),
-            // Run for 3 s instead of 1 s, because the initial election uses up part of the time.
+            // A cluster with a leader gets 3 s instead of 1 s, because the initial election uses up part of the time.
             Strategy::HighLoad if scale.has_leader => {
                 with_latency(2, build_config(nodes.min(3), 8, 150, 3))
             }
@@ -127,7 +127,7 @@ impl Requirements {
             Strategy::RandomFaults if self.may_lose_messages() => &UNRELIABLE_NETWORK_FAULTS,
             Strategy::RandomFaults => &[SLOW_NETWORK_FAULT],
         };
-        // The adversary injects the faults of an unreliable network itself.
+        // The adversary's attacks already include the faults in `UNRELIABLE_NETWORK_FAULTS`.
         let is_covered = |fault: &str| {
             fault == Adversary::NAME
                 || strategy_faults.contains(&fault)
@@ -144,7 +144,7 @@ impl Requirements {
 }
 
 impl Suite {
-    /// Returns whether an earlier part of the same challenge has partitions. If so, a solution for this suite must
+    /// Returns whether an earlier part of the same challenge tests partitions. If so, a solution for this suite must
     /// tolerate partitions too. For example, challenge 3d inherits this requirement from 3c.
     pub fn inherits_partition_tolerance(&self) -> bool {
         let group = self.challenge_group();

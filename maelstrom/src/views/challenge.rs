@@ -26,7 +26,7 @@ pub struct ChallengeReport<'a> {
     /// The options that the user passed.
     pub config: &'a TestConfig,
     pub reporting: &'a Reporting,
-    /// One job for each part. A job is a test and the seeds to run it with.
+    /// One job for each part. A job consists of a test and its random seeds.
     pub jobs: &'a [Job],
     /// One result for each part, in the same order as `jobs`.
     pub results: &'a [SuiteResult],
@@ -56,7 +56,7 @@ impl ChallengeReport<'_> {
             self.print_headline(index, line);
         }
         if let Some(index) = detail_index {
-            // Repeat the headline above the details, unless it was the last line printed.
+            // If other headlines followed this part's headline, repeat this part's headline directly above its details.
             if index + 1 < card.lines.len() {
                 print("");
                 self.print_headline(index, &card.lines[index]);
@@ -104,9 +104,9 @@ impl ChallengeReport<'_> {
                     .map(str::to_owned),
             );
         }
-        // A caveat is a note that qualifies the result. If the program has a bug, caveats about the request rate or the
-        // machine's load are irrelevant. The only caveat that still matters is that the user's options changed the
-        // test.
+        // A caveat is a note that qualifies the result. If the program has a bug, omit the caveats about the request
+        // rate and the machine's load, which are then irrelevant. Keep only the caveat that the user has changed the
+        // test's options.
         let caveat = if result.is_correct() {
             result.joined_caveats()
         } else {
@@ -194,6 +194,7 @@ impl ChallengeReport<'_> {
             Assessment::Inconclusive(_) => {
                 vec![Some(format!("{eddy} test {name} --bench eddy {program}"))]
             }
+            // The program has no bug, but it exceeds a limit on messages or latency.
             Assessment::NotSolved(_) if result.is_correct() => {
                 vec![command_for_run(
                     "traffic",
@@ -275,9 +276,9 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
         .nth(1)
 }
 
-/// If a bug aborted the run, returns the details from the run's explanation. The assessment already quotes the
-/// explanation's first line and any indented lines directly below it, so those lines are left out. Any node output in
-/// the explanation has already been truncated.
+/// If a bug aborted the run, returns the details from the run's explanation. Omits the first line and any indented
+/// lines directly below it, because the assessment already quotes them. Any node output in the explanation has already
+/// been truncated.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     let explanation = run
         .explanation
@@ -299,7 +300,7 @@ fn format_warnings(result: &SuiteResult) -> Vec<String> {
         .collect()
 }
 
-/// Returns the first warning of each kind. Skips any warning that is already quoted in the reason for the assessment.
+/// Returns the first warning of each kind. Skips a warning if the text of `assessment.reason()` already quotes it.
 pub(super) fn unreported_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
     let assessment = result.assessment();
     result.first_warnings().into_iter().filter(move |warning| {

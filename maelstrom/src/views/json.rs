@@ -1,7 +1,7 @@
 //! Writes the JSON output of `eddy suite`. The output of `eddy scorecard` describes runs in the same format.
 //!
-//! A *suite* is a named test of one program. It can bound a metric in two ways: with a *limit*, which Fly.io's
-//! challenge sets, or with a *goal*, which the suite's author sets. A metric's *target* is the strictest bound that
+//! A *suite* is a named test of one program. It can place two kinds of bounds on a metric. A *limit* comes from one of
+//! Fly.io's challenges, and a *goal* comes from the suite's author. A metric's *target* is the strictest bound that
 //! applies.
 
 use std::collections::BTreeMap;

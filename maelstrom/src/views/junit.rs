@@ -78,9 +78,9 @@ impl Case {
     }
 }
 
-/// Returns a test case for each run of `job`, named after the run's seed. The job has no performance targets, so a case
-/// fails only if its run found a bug. If `is_incomplete` is true, one extra case reports an error on behalf of all the
-/// runs that did not finish.
+/// Returns a test case for each run of `job`, which runs one test with many seeds. Each case is named after its seed.
+/// A case fails only if its run found a bug, because performance is not assessed. If `is_incomplete` is true, all the
+/// unfinished runs are reported together as one extra case with an error.
 pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Case> {
     let case = |run: &RunResult| {
         Case::from_run(
@@ -99,6 +99,7 @@ pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Cas
 pub fn suite_cases(results: &[SuiteResult]) -> Vec<Case> {
     let mut cases = Vec::new();
     for result in results {
+        // `bench` is the test harness that ran the suite, such as Eddy or Maelstrom.
         let name = format!("{} on {}", result.suite.name, result.bench.name());
         // If a suite's result is inconclusive, report all its runs as failed. The exception is a suite that was merely
         // slow because the machine was overloaded.
@@ -133,7 +134,7 @@ pub fn suite_cases(results: &[SuiteResult]) -> Vec<Case> {
 ///
 /// # Errors
 ///
-/// Returns an error that includes the path if the file cannot be written.
+/// Returns an error if the file cannot be written. The error message includes the path.
 pub fn write(
     path: Option<&Path>,
     suite: &str,

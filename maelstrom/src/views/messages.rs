@@ -24,8 +24,8 @@ impl Entry<'_> {
     }
 }
 
-/// Returns the name of a message's *fate*, which says what happened to the message. For example, `partitioned` means
-/// that a partition dropped the message.
+/// Returns a word that says what happened to a message (its *fate*). For example, `partitioned` means that a partition
+/// dropped the message.
 pub fn delivery_status(row: &MessageRow) -> &'static str {
     row.fate.map_or("unknown", Fate::name)
 }
@@ -99,7 +99,8 @@ fn json_line(table: &MessageTable, row: &MessageRow) -> String {
         "fate": delivery_status(row),
         "duplicated": row.is_duplicated,
         "operation": row.operation,
-        // A very long body is truncated when it is recorded. It is then not valid JSON, so include it as a string.
+        // A very long body is truncated when it is recorded. A truncated body is not valid JSON, so it is included as a
+        // string.
         "body": serde_json::from_str(body).unwrap_or_else(|_| json!(body)),
     });
     line.to_string()
@@ -109,8 +110,8 @@ fn json_line(table: &MessageTable, row: &MessageRow) -> String {
 mod tests {
     use super::*;
 
-    /// A message log with two messages. Each event starts with a time in microseconds and a message ID. Message 1 is
-    /// sent and received. Message 2 is sent, and a partition drops it.
+    /// A recording of two messages. The first line is a header. Each later line is an event, and starts with a time in
+    /// microseconds and a message ID. Message 1 is sent and received. Message 2 is sent, and a partition drops it.
     const LOG: &str = r#"{"origin":0}
 [1204,1,"c3","n1",12,{"type":"read","msg_id":1}]
 [1311,1]

@@ -20,8 +20,8 @@ use crate::results::SuiteResult;
 use crate::spec::TestSpec;
 use crate::table::Table;
 
-/// Adds notes about a result to the table. The notes say why the program did not pass, and list any caveats. If a run
-/// failed, they also give the run's replay command and the path of its report.
+/// Adds notes about a result to the table. If the program did not pass, the first note says why. Further notes list any
+/// caveats. If a run failed, the last notes give the path of its report and a command to replay it.
 fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.push_note(reason);

@@ -2,8 +2,8 @@
 //! Fly.io specifies for a challenge.
 //!
 //! The programs are the user's own programs and this project's reference programs. The reference programs come from the
-//! challenge's *lesson*, a tutorial that builds a solution in *steps*. Each step is a complete program. The last steps
-//! are the two final solutions: a short *one-file* solution and a more robust *hardened* solution.
+//! challenge's *lesson*, a tutorial that builds a solution in *steps*. Each step is a complete program. The lesson ends
+//! with two *final solutions*: a short *one-file* solution and a more robust *hardened* solution.
 
 use std::path::{Path, PathBuf};
 
@@ -22,8 +22,8 @@ const NAME_CHARS_MAX: usize = 22;
 
 /// The results of several programs.
 pub struct Ranking {
-    /// The test suite of each challenge in the ranking. There is at least one suite. There are several if challenges
-    /// share a test and differ only in their limits, as 3d and 3e do.
+    /// The test suite of each challenge in the ranking. The list is never empty. It has several suites if the
+    /// challenges use the same test and differ only in their performance limits, as challenges 3d and 3e do.
     suites: Vec<Suite>,
     /// A one-line description of the test's options.
     conditions: String,
@@ -87,7 +87,7 @@ impl Entry {
         }
     }
 
-    /// Assesses whether this program's runs solve the challenge of `suite`.
+    /// Assesses whether this program's runs meet the requirements of `suite`.
     fn assessment(&self, suite: &Suite) -> Assessment {
         let result = SuiteResult {
             suite: suite.clone(),
@@ -141,7 +141,8 @@ impl Ranking {
         )
     }
 
-    /// Describes how the metrics were measured: the number of runs, and the test harness (`Bench`) that ran them.
+    /// Describes how the metrics were measured: the number of runs, and the test harness. The type `Bench` identifies a
+    /// test harness.
     fn methodology(&self) -> String {
         let find_harness = |is_user_program: bool| {
             let mut entries = self.entries.iter();
@@ -231,8 +232,8 @@ impl Ranking {
         text.trim_end().to_owned()
     }
 
-    /// Returns the notes to print below the table. The first notes explain why the user's programs fail a challenge.
-    /// The remaining notes are caveats about the results of any program.
+    /// Returns the notes to print below the table. Each time one of the user's programs fails a challenge, a note
+    /// explains why. Further notes list the caveats about each program's results.
     fn footnotes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         for entry in self.entries.iter().filter(|entry| entry.kind == Kind::Own) {

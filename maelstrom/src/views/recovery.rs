@@ -1,5 +1,5 @@
-//! Summarizes the recovery checks of several runs: the number of runs with each status, the longest times, and any
-//! warnings.
+//! Summarizes the recovery checks of several runs: the number of runs with each status, the longest recovery and
+//! failover times, and any warnings.
 //!
 //! Eddy's *recovery check* tests whether a cluster returns to full service after its faults end. The check also injects
 //! *outages*, in which a minority of the nodes is down or cut off. The *failover time* is the time from the start of an
@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 
 use crate::results::RunResult;
 
-/// Recovery warnings that do not prove a bug. The summary prints them as notes, with these labels.
+/// Kinds of warning and their labels. These warnings do not prove a bug, so the summary prints them as notes.
 const WARNING_LABELS: [(WarningKind, &str); 6] = [
     (WarningKind::LateValues, "slow"),
     (WarningKind::SlowRecovery, "slow"),
@@ -34,7 +34,7 @@ impl Recoveries<'_> {
     }
 
     /// Returns a summary: the number of runs with each status, and the longest recovery and failover times. Returns
-    /// `None` if there is no run in which the cluster recovered.
+    /// `None` if no run has the status `Recovered` or `Slow`.
     pub fn summary(&self) -> Option<String> {
         let (time, seed) = self.worst_recovery_time()?;
         let counts = [
@@ -111,8 +111,8 @@ impl Recoveries<'_> {
             .count()
     }
 
-    /// Returns the longest recovery time and the seed of that run. Only runs with the status `Recovered` or `Slow`
-    /// count. If several runs tie, the first one is chosen.
+    /// Finds the run that took longest to recover, and returns its recovery time and seed. Considers only runs with the
+    /// status `Recovered` or `Slow`. If several runs tie, the first one is chosen.
     fn worst_recovery_time(&self) -> Option<(Duration, u64)> {
         self.0
             .iter()

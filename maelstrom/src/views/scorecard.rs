@@ -25,8 +25,8 @@ pub struct Scorecard {
 
 /// A challenge on the scorecard.
 pub(super) struct ScorecardLine {
-    /// The built-in test for the challenge. `suite.args` holds the arguments for our reference solution, not for the
-    /// user's program.
+    /// The built-in test for the challenge. `suite.args` holds the command-line arguments of our reference solution,
+    /// not those of the user's program.
     pub suite: Suite,
     /// The user's attempt, or `None` if the user has no program for the challenge.
     pub attempt: Option<Attempt>,
@@ -117,14 +117,15 @@ impl ScorecardLine {
             .collect()
     }
 
-    /// Returns whether the test has several nodes. Message counts and latencies are worth comparing only in that case.
+    /// Returns whether the test ran on several nodes. Message counts and latencies are worth comparing only in that
+    /// case.
     pub(super) fn has_multiple_nodes(&self) -> bool {
         let settings = self.result().and_then(|result| result.settings.as_ref());
         settings.is_some_and(|settings| settings.nodes.len() > 1)
     }
 
-    /// Returns the comparisons to show in this line of the scorecard. The success rate is included only if some
-    /// requests did not succeed.
+    /// Returns the comparisons to show in this line of the scorecard. The success rate (`Metric::Ok`) is included only
+    /// if it is below 100%.
     fn displayed_comparisons(&self) -> Vec<Comparison> {
         let success_rate = self.result().and_then(|result| result.worst(&Metric::Ok));
         let mut metrics = Vec::from_iter(self.has_multiple_nodes().then_some(Metric::MsgsPerOp));
@@ -193,7 +194,7 @@ impl Scorecard {
         }
     }
 
-    /// Returns the test harness that performed the runs.
+    /// Returns the test harness (`Bench`) that performed the runs: Maelstrom, or Eddy in real or simulated time.
     fn bench(&self) -> Bench {
         let first_result = self.lines.iter().find_map(ScorecardLine::result);
         first_result.map_or(Bench::Simulated, |result| result.bench)
@@ -241,7 +242,7 @@ impl Scorecard {
             cells.push(program.clone());
             table.push(cells);
             add_assessment_notes(&mut table, result);
-            // Show the first protocol violation, because a malformed message is often the cause of a failure.
+            // Show the first protocol violation (such as a malformed message), because violations often cause failures.
             if let Some(warning) =
                 unreported_warnings(result).find(|warning| warning.kind.is_violation())
             {

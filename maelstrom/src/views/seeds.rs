@@ -16,7 +16,7 @@ use crate::simulation::WarningKind;
 use crate::spec::RunPlan;
 use crate::table::{Table, align_columns};
 
-/// The maximum number of seeds listed on a line.
+/// The maximum number of seeds to list on one line.
 const MAX_LISTED_SEEDS: usize = 8;
 
 /// The maximum number of lines to show from an anomaly's explanation. The run's result directory has the full text.
@@ -72,7 +72,7 @@ impl Report<'_> {
     /// Returns a one-line description of the settings that all seeds share.
     fn description(&self) -> String {
         let Job { spec, seeds, .. } = self.job;
-        // In a swarm test, each seed generates its own configuration.
+        // With `--swarm`, each seed generates its own random configuration.
         let test = if spec.config.swarm {
             format!(
                 "{}, {} op/s for {} s; each seed chooses up to {} nodes, the latency and the faults",
@@ -82,9 +82,10 @@ impl Report<'_> {
                 spec.settings.nodes.len(),
             )
         } else {
-            // The summary needs a plan for one run, so use an arbitrary seed.
+            // The summary comes from a `RunPlan`, which requires a seed. Any seed will do.
             RunPlan::new(spec, Seed(0)).map_or_else(|problem| problem, |run| run.summary())
         };
+        // The seeds can be split into shards, so that several machines can share a test.
         match seeds.shard.filter(|shard| !shard.is_whole()) {
             Some(shard) => format!("{seeds}, shard {shard}: {test}"),
             None => format!("{seeds}: {test}"),
@@ -150,7 +151,8 @@ impl Report<'_> {
             },
             self.result.wall_time.as_secs_f64(),
         )];
-        // A warning can prove a bug without changing the verdict. Point out such a bug, unless the test failed anyway.
+        // A warning can prove a bug without changing the verdict. If the verdict is not already `Invalid`, point out
+        // such a bug.
         let bug = self.result.runs.iter().find_map(RunResult::bug_warning);
         footer.extend(
             bug.filter(|_| self.verdict() != Verdict::Invalid)
@@ -182,6 +184,7 @@ impl Report<'_> {
         for (kind, runs) in self.group_runs(warning_kinds) {
             lines.push(format!("warning: {}: {}", kind.label(), seed_list(&runs)));
             if let Some(warning) = runs[0].warning(kind).filter(|_| kind.proves_bug()) {
+                // `warning.first` describes the first occurrence of the warning.
                 lines.push(format!("  {}", cut_off(&warning.first, LINE_CHARS_MAX)));
                 lines.extend(
                     runs[0]
@@ -306,7 +309,7 @@ fn anomaly_lines(name: &str, runs: &[&RunResult]) -> String {
     lines.join("\n  ")
 }
 
-/// Formats the number of seeds, and lists the first few seeds. An example is `3 seeds (4, 17, 20)`.
+/// Formats the number of seeds, and lists the first few seeds, for example `3 seeds (4, 17, 20)`.
 fn seed_list(runs: &[&RunResult]) -> String {
     let listed_seeds = runs
         .iter()

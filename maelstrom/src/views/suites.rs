@@ -1,11 +1,12 @@
 //! Formats the output of `eddy suite`. Each suite gets one row, which shows the suite's metrics next to their targets.
 //!
-//! A *suite* is a named test of one program, with targets for its metrics. A target is either a *limit*, which Fly.io
-//! sets, or a *goal*, which the suite's author sets. The suite's `GoalPolicy` says whether its goals are enforced, only
-//! reported, or waived. Goals are waived if they were set for another program.
+//! A *suite* is a named test of one program, with targets for its metrics. A target is either a *limit*, which a Fly.io
+//! challenge sets, or a *goal*, which the suite's author sets. The suite's `GoalPolicy` says whether its goals are
+//! enforced, only reported, or waived. Goals are waived when the user tests a different program from the one that the
+//! goals were written for.
 //!
-//! A suite is *solved* if every run is correct and within the limits. It is *met* if it is solved and the runs also
-//! reach all enforced goals.
+//! A suite counts as *solved* if every run is correct and within the limits. A solved suite counts as *met* if its runs
+//! also reach all enforced goals.
 
 mod rows;
 
@@ -59,8 +60,8 @@ pub fn format_footer(results: &[SuiteResult]) -> String {
     wrap_text(&lines.join("\n"), "")
 }
 
-/// Returns the index of the *featured* suite. The output ends with a link to that suite's report. The featured suite is
-/// the first suite that has limits. If no suite has limits, the index is 0.
+/// Returns the index of the *featured* suite, which is the suite whose report is linked at the end of the output. This
+/// is the first suite that has limits, or suite 0 if none has limits.
 pub fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
     suites
         .into_iter()
@@ -68,8 +69,8 @@ pub fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> 
         .unwrap_or(0)
 }
 
-/// Returns lines that give the paths of the JSON results and of one report. If the results come from built-in suites
-/// for a single program, another line gives the path of the lesson that explains the challenge.
+/// Returns the last lines of the output, which give the paths of the JSON results and of one report. If the suites are
+/// built in and all test the same program, a third line gives the path of the lesson for that challenge.
 pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
     let mut lines = vec![format!("JSON:   {}", json.display())];
     let featured = &results[featured_suite_index(results.iter().map(|result| &result.suite))];
@@ -92,9 +93,9 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
     lines.join("\n")
 }
 
-/// Returns the metrics to show for `group`, the results of one program. These are the metrics that have targets, plus
-/// the first `main_count` entries of `Metric::MAIN`. The success rate (`Metric::Ok`) follows its own rule: it is shown
-/// whenever it has a limit or is below 1, and is hidden otherwise.
+/// Returns the metrics to show for `group`, which holds the results of one program. Every metric with a target is
+/// shown. So are the `main_count` most important metrics, which come from `Metric::MAIN`. The exception is the success
+/// rate (`Metric::Ok`), which is shown only if it has a limit or is below 1.
 fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
     let mut metrics: BTreeSet<&Metric> = group
         .iter()
@@ -188,8 +189,8 @@ impl Columns {
     }
 }
 
-/// Formats the worst value of a metric, followed by its limit and its goal, such as `1.06 ≤ 30 (1.1)`. A `✗` marks a
-/// missed limit, or a missed goal that is enforced.
+/// Formats the worst value of a metric, followed by its limit and its goal. For example, `1.06 ≤ 30 (1.1)` shows the
+/// value 1.06, the limit 30 and the goal 1.1. A `✗` marks a missed limit, or a missed goal that is enforced.
 fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
     let (suite, value) = (&result.suite, result.worst(metric));
     let mark = |target: f64| {
@@ -331,7 +332,7 @@ mod tests {
 
     #[test]
     fn suite_row_shows_limits_goals_and_flags() {
-        // `example_3d` creates a result for Fly.io's challenge 3d. Each number is the msgs/op of one run.
+        // `example_3d` creates a result for Fly.io's challenge 3d. Its argument lists the msgs/op of each run.
         let mut with_report_only_goal = SuiteResult::example_3d(&[1.37]);
         with_report_only_goal.suite.goal_policy = GoalPolicy::ReportOnly;
         with_report_only_goal.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];

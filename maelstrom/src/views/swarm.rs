@@ -1,5 +1,6 @@
-//! Prints the result of `eddy test NAME --swarm`. A *swarm* searches for bugs with many short runs. Each run's seed
-//! determines its cluster and its faults. The report shows the first bug, if any, and what the search covered.
+//! Prints the result of `eddy test NAME --swarm`. A *swarm* searches for bugs with many short runs. A run's seed
+//! determines the cluster configuration and the faults. The report shows the first bug, if any, and what the search
+//! covered.
 
 use std::collections::BTreeMap;
 
@@ -17,8 +18,8 @@ use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell
 use crate::suite::Strategy;
 use crate::table::{Table, align_columns, wrap_text};
 
-/// If a swarm finds no bug, the report suggests a longer search. This is the ratio of the suggested number of runs to
-/// the current number.
+/// If a swarm finds no bug, the report suggests a longer search, in which the number of runs is multiplied by this
+/// factor.
 const LONGER_SEARCH_FACTOR: u64 = 10;
 
 /// The report that is printed after a swarm. It holds the swarm's result and command-line options.
@@ -143,6 +144,7 @@ impl SwarmReport<'_> {
         self.result.runs.iter().filter(is_inconclusive).count()
     }
 
+    /// Returns the number of runs that were ignored because the machine was overloaded.
     fn discarded_count(&self) -> usize {
         self.result
             .runs
@@ -174,6 +176,7 @@ impl SwarmReport<'_> {
             remarks.push(wrap_text(reason, ""));
         }
         if self.failing_run().is_none() {
+            // Summarize how the clusters recovered from faults.
             let recoveries = Recoveries(&self.result.runs);
             let lines = recoveries.summary().into_iter().chain(recoveries.notes());
             remarks.extend(lines.map(|line| wrap_text(&line, "")));

@@ -1,4 +1,4 @@
-//! Formats the output of `eddy traffic`, which analyzes the messages between the servers of a run.
+//! Formats the output of `eddy traffic`, which analyzes the messages that the nodes sent each other during a run.
 //!
 //! If the workload spreads values through the cluster, as `broadcast` does, the report also shows how they spread. The
 //! *slowest value* is the value that took longest to spread, and the *slowest path* is the route that it took.
@@ -25,11 +25,12 @@ const INVALID_NOTE: &str = "This run is invalid, so its traffic may differ from 
 pub struct Report<'a> {
     pub record: &'a RunRecord,
     pub traffic: &'a Traffic,
-    /// The Fly.io challenges whose official test matches the run. Each is represented by the `Suite` that tests it.
+    /// The Fly.io challenges whose official test matches this run. Each `Suite` describes one challenge's test and
+    /// limits.
     pub challenges: Vec<Suite>,
     /// Why the nodes did not finish the test, or `None` if they did. This reason is shown instead of advice.
     pub problem: Option<String>,
-    /// The machine's load, if the run was in real time and the machine was overloaded.
+    /// The machine's load, if the machine was overloaded during a real-time (not simulated) run.
     pub overload: Option<Load>,
     pub is_invalid: bool,
 }
@@ -61,8 +62,8 @@ impl Report<'_> {
         self.traffic.values.as_ref()?.slowest.as_ref()
     }
 
-    /// Returns the names of the challenges whose latency limit the run exceeded only because nodes waited too long
-    /// before they forwarded the slowest value.
+    /// Returns the names of the challenges that the run failed because of waiting. That is, the slowest value would
+    /// have met the challenge's latency limit if the nodes had forwarded the value sooner.
     fn challenges_failed_due_to_waiting(&self) -> Vec<&str> {
         let is_failed = |suite: &&Suite| {
             self.slowest_path()
@@ -76,8 +77,8 @@ impl Report<'_> {
     }
 
     fn advice(&self) -> Option<Advice> {
-        // Advice refers the user to lesson sections on how to reduce messages or hops. Those sections would not help if
-        // waiting at nodes is the only problem, so give no advice in that case.
+        // Each piece of advice points to a section of a lesson about reducing messages or hops. If the only problem is
+        // that nodes wait too long before forwarding, no such section would help, so give no advice.
         let failed_count = self.challenges_failed_due_to_waiting().len();
         if self.problem.is_some() || (failed_count > 0 && failed_count == self.challenges.len()) {
             return None;
@@ -132,13 +133,13 @@ impl Report<'_> {
     }
 }
 
-/// Returns a suite's limit on the maximum latency, if it has such a limit.
+/// Returns the highest latency that a suite allows, or `None` if it has no such limit.
 fn latency_limit_ms(suite: &Suite) -> Option<f64> {
     suite.limits.get(&Metric::Max).copied()
 }
 
-/// Returns whether waiting at nodes is the only reason why a value's path exceeds a suite's latency limit. Always
-/// returns false for a path with more than two hops.
+/// Returns whether a path exceeds a suite's latency limit only because the nodes waited before forwarding the value.
+/// Always returns false for a path with more than two hops, because such a path could be shortened instead.
 fn waits_too_long(path: &ValuePath, suite: &Suite) -> bool {
     let network_ms = path.network_ms();
     path.hops.len() <= 2
@@ -220,6 +221,7 @@ fn value_rows(stats: &ValueStats) -> Vec<(&'static str, String)> {
     if stats.resent > 0 {
         already_known += &format!("; {} from the same sender again", share(stats.resent));
     }
+    // A *carrier* is a delivered message that contained at least one value.
     let per_message = format!(
         "{:.1} in the {} messages that delivered any",
         stats.per_message(),

@@ -22,7 +22,7 @@ pub enum Error {
         /// The CPU time that the thread used before it was stopped.
         cpu_time: Duration,
     },
-    /// The guest's threads do wait, but they compute so much in between that virtual time barely advances.
+    /// The guest's threads compute so much between waits that virtual time barely advances.
     Busy {
         /// The CPU time that the guest used in one virtual second.
         cpu_time: Duration,

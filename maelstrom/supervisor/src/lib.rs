@@ -55,8 +55,8 @@ pub use error::{Error, Unavailable};
 pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
 /// The maximum CPU time that a thread may use between two ptrace stops. A thread that uses more is assumed to be stuck
-/// in a busy loop. Even a wrapper script that runs a compiler uses far less between two stops. The limit applies to CPU
-/// time rather than real time, so the load on the machine does not affect it.
+/// in a busy loop. Normal work uses far less, even if the guest is a script that runs a compiler. The limit applies to
+/// CPU time rather than real time, so the load on the machine does not affect it.
 const DEFAULT_MAX_CPU_TIME: Duration = Duration::from_secs(4);
 
 /// Checks that programs can be supervised on this machine.
@@ -74,9 +74,9 @@ pub fn probe() -> Result<(), Error> {
 
 /// Starts guests and traces them. All tracing happens on the thread that created the supervisor.
 ///
-/// That thread is pinned to one core until the supervisor and all its guests are dropped. Any thread that it spawns in
-/// the meantime is pinned to the same core. Supervisors on different threads use different cores as long as enough
-/// cores are available.
+/// That thread is pinned to one core until the supervisor and all its guests are dropped. If the pinned thread spawns
+/// other threads, they are pinned to the same core. Supervisors on different threads use different cores as long as
+/// enough cores are available.
 pub struct Supervisor(platform::Supervisor);
 
 impl Supervisor {
@@ -89,9 +89,9 @@ impl Supervisor {
         Supervisor::with_max_computation(DEFAULT_MAX_CPU_TIME)
     }
 
-    /// Returns a supervisor that lets a guest thread use up to `cpu_time` between two ptrace stops. The default is 4 s.
-    /// The supervisor's other CPU time limits are scaled by the same factor. A guest that exceeds a limit fails with
-    /// [`Error::Spin`] or [`Error::Busy`].
+    /// Returns a supervisor that lets a guest thread compute for up to `cpu_time` between two ptrace stops. The default
+    /// is 4 s. The supervisor's other limits on CPU time are proportional to `cpu_time`. A guest that exceeds a limit
+    /// fails with [`Error::Spin`] or [`Error::Busy`].
     ///
     /// # Errors
     ///
@@ -128,8 +128,8 @@ impl Supervisor {
     /// Enables or disables thread preemption for guests that start from now on. It is disabled by default.
     ///
     /// Preemption starts once the guest has written to standard output. From then on, the supervisor pauses threads and
-    /// goroutines at some lock operations and writes, for up to 20 ms of virtual time. The seed determines which of
-    /// these points cause a pause. Other threads handle new input during a pause, which exposes races. The README
+    /// goroutines at some lock and write operations. The seed determines which operations cause a pause. A pause lasts
+    /// up to 20 ms of virtual time. Meanwhile, other threads handle new input, which exposes races. The README
     /// describes the preemption points and the limitations.
     pub fn set_preemption(&self, enabled: bool) {
         self.0.set_preemption(enabled);
@@ -137,8 +137,8 @@ impl Supervisor {
 
     /// Starts a program at the virtual time `now`, and leaves it stopped before its first instruction.
     ///
-    /// The standard streams of `command` are replaced by pipes. Like the seed, the command's arguments and environment
-    /// are inputs that affect the run.
+    /// The standard streams of `command` are replaced by pipes. To reproduce a run, use the same seed, the same
+    /// arguments and the same environment.
     ///
     /// # Errors
     ///
@@ -218,7 +218,7 @@ impl Guest {
     }
 
     /// Returns whether the guest has created a file or a directory outside the mounted directories.
-    /// A later run may find that file, and behave differently.
+    /// A later run may find what the guest created, and behave differently.
     pub fn has_created_real_files(&self) -> bool {
         self.0.has_created_real_files()
     }

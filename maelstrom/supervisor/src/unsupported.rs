@@ -1,5 +1,6 @@
 //! A stub that replaces the process supervisor on unsupported platforms. `Supervisor::new` always returns an error.
-//! Both types are enums without variants, so no value of either type exists, and the other methods can never be called.
+//! `Supervisor` and `Guest` are enums without variants, so no value of either type exists, and the other methods can
+//! never be called.
 
 use std::env::consts::{ARCH, OS};
 use std::path::Path;

@@ -35,18 +35,18 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
 "#;
 
-// Each pair describes one test in two ways: by the name of its Fly.io challenge, and by explicit `eddy test` options.
+// Each pair describes the same test in two ways: as the number of a Fly.io challenge, and as `eddy test` options.
 const ECHO: (&str, &str) = ("1", "-w echo --node-count 1 --time-limit 10");
 const COUNTER: (&str, &str) = (
     "4",
     "-w g-counter --node-count 3 --rate 100 --time-limit 20 --nemesis partition",
 );
 
-/// A temporary directory that contains the program `node`.
+/// A temporary directory that contains the `NODE` script as an executable file named `node`.
 struct TestDirectory {
     directory: TempDir,
-    /// The value of `EDDY_SHARD`, which selects a subset of the seeds. For example, `1/3` selects every third seed. An
-    /// empty string selects all seeds.
+    /// The value of `EDDY_SHARD`, which selects a subset of the seeds. For example, `1/3` selects one third of the
+    /// seeds. An empty string selects all seeds.
     shard: &'static str,
 }
 
@@ -109,7 +109,7 @@ impl CommandOutput {
 }
 
 struct Case {
-    /// The name of the challenge, and the equivalent explicit options for `eddy test`.
+    /// The number of the challenge, and the equivalent options for `eddy test`.
     test: (&'static str, &'static str),
     /// The argument that enables a flaw in `NODE`, or an empty string.
     flaw: &'static str,
@@ -141,15 +141,15 @@ const CASES: [Case; 5] = [
         expected_seeds: &[2, 5],
         ..CORRECT
     },
-    // The commands differ on purpose. The noisy node causes only a warning. `test -w` uses Maelstrom's exit codes, and
-    // Maelstrom ignores warnings.
+    // The commands differ on purpose. The noisy node's stray output causes a warning, and that warning makes the
+    // assessment "not solved". But `test -w` exits with 0, as Maelstrom would, because the history is valid.
     Case {
         flaw: "noisy",
         assessment: "not solved",
         exit_codes: [1, 1, 1, 0],
         ..CORRECT
     },
-    // The commands skip seed 1, because a run with that seed would not exercise a partition.
+    // The commands skip seed 1, because that seed would not partition the network during the run.
     Case {
         test: COUNTER,
         seed_count: 1,
@@ -217,11 +217,11 @@ fn commands_report_the_expected_seeds_assessment_and_exit_code() {
             let seeds: Json = runs.iter().map(|run| run["seed"].clone()).collect();
             assert_eq!(seeds, json!(case.expected_seeds), "{name}: {result}");
         }
-        // Each of the four commands appends one line to the `EDDY_RESULTS` file.
+        // Each of the four commands appends one line to `shards.jsonl`, the file that `EDDY_RESULTS` names.
         assert_eq!(test_dir.read("shards.jsonl").lines().count(), 4, "{name}");
 
-        // `rank` works only for a challenge with several solutions, so it is tested only with the counter. It
-        // deliberately exits with 0, because a ranking cannot pass or fail.
+        // `rank` works only for a challenge with several solutions, so it is tested only with the counter challenge.
+        // `rank` deliberately exits with 0, because a ranking cannot pass or fail.
         if case.test == COUNTER {
             let rank = test_dir.eddy(&format!(
                 "rank {challenge} --bin node {seeds_option} --json -- {flaw}"

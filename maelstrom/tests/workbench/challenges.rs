@@ -15,8 +15,8 @@ use tempfile::TempDir;
 
 use crate::comparing::{can_simulate, create_test_directory, run_eddy};
 
-/// A Python script that runs the command in its arguments with ptrace disabled. It uses a seccomp filter, as a
-/// container does. Eddy needs ptrace to simulate a node.
+/// A Python script that disables ptrace and then executes its arguments as a command. Like a container runtime, the
+/// script blocks ptrace with a seccomp filter. Eddy needs ptrace to simulate a node.
 const WITHOUT_PTRACE: &str = r#"
 import ctypes, os, platform, struct, sys
 ptrace = {"x86_64": 101, "aarch64": 117}[platform.machine()]
@@ -36,8 +36,8 @@ fn parse_json(text: &str) -> Json {
     serde_json::from_str(text).unwrap()
 }
 
-/// With the argument `noisy`, the echo node prints a line to stdout that is not a message. The history is still valid,
-/// but Eddy issues a warning that counts as proof of a bug.
+/// With the argument `noisy`, the echo node prints a stray line to stdout. The history is still valid, but Eddy issues
+/// a warning that counts as proof of a bug.
 #[test]
 fn every_command_reports_not_solved_if_a_warning_proves_a_bug() {
     if !can_simulate() {
@@ -71,7 +71,7 @@ fn every_command_reports_not_solved_if_a_warning_proves_a_bug() {
     assert!(run_eddy(&dir, "compare store/latest store/latest", 0).contains("1 not solved"));
 
     // Without a challenge name, `eddy test` behaves like Maelstrom: it exits with 0, and its last line reports success.
-    // The bug is reported on the line before.
+    // The second-to-last line reports the bug.
     for run_options in ["--simulate", "--seeds 1"] {
         let plain_test = format!(
             "test -w echo --node-count 1 --time-limit 2 --bin maelstrom-echo --junit out.xml {run_options} -- noisy"
@@ -149,10 +149,12 @@ fn missing_ptrace_falls_back_to_real_time_unless_simulation_is_requested() {
 #[test]
 fn binary_for_another_platform_is_rejected() {
     let dir = create_test_directory();
+    // A 64-bit ELF header in which the machine type is 0, so it matches no real processor.
     let mut elf = b"\x7fELF\x02\x01\x01".to_vec();
     elf.resize(64, 0);
     let mut binaries = vec![(elf, "Linux on another processor")];
     if cfg!(target_os = "linux") {
+        // The start of a Mach-O header.
         binaries.push((b"\xcf\xfa\xed\xfe\x0c\0\0\x01".to_vec(), "macOS"));
     }
     for (bytes, system) in binaries {
@@ -267,7 +269,7 @@ fn interrupted_scorecard_keeps_the_finished_rows() {
         return;
     }
     let dir = create_test_directory();
-    // The node for challenge 3a sends SIGINT to Eddy as soon as it starts. `--jobs 1` runs one challenge at a time, so
+    // As soon as the node for challenge 3a starts, it sends SIGINT to Eddy. `--jobs 1` runs one challenge at a time, so
     // challenge 1 has already finished by then.
     let interrupting_node = "#!/bin/sh\nkill -INT $(cat \"$1\")\nexec cat > /dev/null\n";
     fs::write(dir.path().join("maelstrom-broadcast"), interrupting_node).unwrap();
@@ -310,8 +312,8 @@ fn crash_that_occurs_only_in_simulation_is_inconclusive() {
         ));
         scorecard["challenges"][0]["status"].clone()
     };
-    // The date in a simulation differs from the real date, so the first assertion crashes the node only in a
-    // simulation. The second assertion always crashes it.
+    // The date in a simulation differs from the real date, so the first Python assertion below crashes the node only in
+    // a simulation. `assert False` always crashes the node.
     let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
     assert_eq!(
         status_with_assertion(&format!("assert abs(time.time() - {now}) < 600")),
@@ -336,7 +338,7 @@ fn apparent_fix_is_retested_with_different_randomness() {
         );
         fs::write(dir.path().join("ids"), script).unwrap();
     };
-    // Runs a test with seed 1. Returns whether the test passed, and Eddy's stderr.
+    // Runs a test with seed 1, and returns `(has_passed, stderr)`.
     let replay = || {
         let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
             .args("test -q --simulate -w broadcast --bin ids --node-count 1 --time-limit 1 --rate 20 --seed 1".split(' '))
@@ -348,8 +350,8 @@ fn apparent_fix_is_retested_with_different_randomness() {
             String::from_utf8(output.stderr).unwrap(),
         )
     };
-    // Each of these two bugs crashes the node on one outcome of a coin flip, and the seed determines that outcome. With
-    // seed 1, the run therefore fails with one bug and passes with the other. Put the bug that fails first.
+    // The node flips a coin, and the seed determines the result. One bug crashes the node on heads, and the other on
+    // tails. With seed 1, exactly one of the two bugs therefore fails the run. Make that bug `bugs[0]`.
     let mut bugs = ["[ $coin = 0 ] && exit 3", "[ $coin != 0 ] && exit 3"];
     write_node(bugs[0]);
     if replay().0 {
@@ -357,8 +359,8 @@ fn apparent_fix_is_retested_with_different_randomness() {
         write_node(bugs[0]);
         assert!(!replay().0);
     }
-    // Switching to the other bug looks like a fix. Eddy then retests with different random numbers, which expose the
-    // bug.
+    // Switching to the other bug looks like a fix. Eddy then retests with different random numbers, and so exposes the
+    // new bug. Eddy also prints a replay command, in which `--shrunk 0,v<N>` selects those random numbers.
     write_node(bugs[1]);
     let (has_passed, log) = replay();
     assert!(

@@ -1,7 +1,8 @@
 //! Tests `eddy check` on history files in various formats.
 //!
-//! `expect` checks the exit code and looks for the given texts in the output. The exit code is 0 for a valid history, 1
-//! for an invalid history, 2 for an unknown verdict, and 254 for bad arguments or an unreadable file.
+//! `ProcessOutput::expect(code, texts)` asserts that Eddy exited with `code` and printed each of `texts`. The exit code
+//! is 0 for a valid history, 1 for an invalid history, 2 for an unknown verdict, and 254 for bad arguments or an
+//! unreadable file.
 
 use std::fmt::Write as _;
 use std::process::Stdio;
@@ -65,7 +66,8 @@ fn multiple_histories_yield_the_worst_verdict() {
     );
 }
 
-/// `--field` tells Eddy what a field of the file means. `--answer` tells Eddy what a result, such as "yep", means.
+/// `--field` tells Eddy what a field of the file means. `--answer` tells Eddy whether a result, such as "yep", means
+/// success or failure.
 #[test]
 fn field_and_answer_options_control_parsing() {
     let eddy = Eddy::new();

@@ -33,7 +33,8 @@ for line in sys.stdin:
         send(message["src"], {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], **extra})
 "#;
 
-/// An echo node. With the argument `noisy`, it also prints a debug line to stdout, which Eddy treats as a bug.
+/// An echo node. With the argument `noisy`, it also prints a debug line to stdout. Eddy treats that line as a bug,
+/// because stdout is reserved for messages.
 const ECHO_NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 for line in sys.stdin:
@@ -74,7 +75,7 @@ for line in sys.stdin:
     print(text(message["src"], reply) + text("n0", {"type": "gossip"}) * 2000, end="", flush=True)
 "#;
 
-/// A node that makes a system call that the simulator does not support.
+/// A node that calls `chroot`, which the simulator does not support.
 const UNSUPPORTED_SYSCALL_NODE: &str = "#!/usr/bin/env python3\nimport os\nos.chroot('missing')\n";
 
 /// A stand-in for Maelstrom. It always reports a valid broadcast run with 24 messages per operation, which is within
@@ -92,8 +93,8 @@ ln -s broadcast/run$$ store/latest
 /// Creates a temporary directory that contains the node scripts above and the fake Maelstrom.
 pub(crate) fn create_test_directory() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    // Broadcast runs start up to 25 nodes. To speed this up, call the Python binary directly instead of through a
-    // wrapper script, and skip importing the `site` module (`-S`).
+    // A broadcast test has up to 25 nodes, so they need to start quickly. The shebang line names the real Python
+    // binary, because `python3` may be a slow wrapper script. `-S` skips importing the `site` module.
     let with_fast_python = |script| format!("#!{} -S{script}", python_path().unwrap_or("python3"));
     for (name, text) in [
         ("maelstrom-broadcast", &*with_fast_python(NO_RETRY_NODE)),

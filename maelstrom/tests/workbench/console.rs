@@ -19,8 +19,8 @@ fn verdict_is_printed_even_if_the_disk_is_full() {
     let eddy = Eddy::new();
     let command =
         eddy.command("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100 -q");
-    // Simulate a full disk by limiting files to four 512-byte blocks. The shell ignores SIGXFSZ, and Eddy inherits that
-    // setting. A write beyond the limit therefore returns an error instead of killing Eddy.
+    // Simulate a full disk by limiting files to four 512-byte blocks. The script also makes the shell ignore SIGXFSZ,
+    // and Eddy inherits that setting. A write beyond the limit therefore returns an error instead of killing Eddy.
     let script = "trap '' XFSZ; ulimit -f 4; exec \"$0\" \"$@\"";
     let output = Command::new("/bin/sh")
         .args(["-c", script])
@@ -138,8 +138,8 @@ fn custom_suite_is_checked_against_its_targets() {
         .next()
         .map(|node| node.to_owned());
     let node = node.expect("a path").into_string().expect("UTF-8");
-    // The TOML table `ours` holds the suite's targets. `ok` is the minimum fraction of successful operations, and `max`
-    // is the maximum latency.
+    // The TOML table `ours` holds our targets for the suite. `ok` is the minimum fraction of successful operations, and
+    // `max` is the maximum latency.
     let suite = |name: &str, max: f64| {
         format!(
             "[[suite]]\nname = \"{name}\"\nbin = \"{node}\"\nargs = [\"nothing\"]\n\

@@ -28,8 +28,8 @@ const PAGES: [&str; 4] = [
 /// Eddy's exit code for bad arguments.
 const USAGE_ERROR: i32 = 254;
 
-/// The subcommands that this test really runs. They terminate on their own, and do not need the results of an earlier
-/// run. Any other subcommand runs with `--help`, so that Eddy only parses its arguments.
+/// The subcommands that this check executes in full. They terminate on their own, and do not need the results of an
+/// earlier run. Any other subcommand gets an extra `--help` flag, so that Eddy parses the arguments and then exits.
 const EXECUTED_SUBCOMMANDS: [&str; 7] = [
     "anomalies",
     "new",
@@ -58,8 +58,8 @@ fn build_directory() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_eddy")).parent().unwrap()
 }
 
-/// Returns the `eddy` and `make` commands in a line of shell code. Removes the prompt, any comment, and the rest of a
-/// pipeline after its first command.
+/// Returns the `eddy` and `make` commands in a line of shell code. Removes the prompt and any comment. Keeps only the
+/// first command of a pipeline.
 fn commands_in_line(line: &str) -> impl Iterator<Item = String> {
     let line = line.trim().trim_start_matches("$ ");
     let line = line.split(" #").next().unwrap_or_default();
@@ -113,8 +113,8 @@ impl Sandbox {
             );
             sandbox.write_script(&format!("target/release/{solution}"), &script);
         }
-        // Eddy looks for the solutions in its own directory, after resolving symbolic links. Use a hard link, so that
-        // Eddy finds the stubs instead of the real solutions.
+        // Eddy looks for the solutions next to its own executable. Use a hard link, so that Eddy finds the stubs. A
+        // symbolic link would not work, because Eddy would follow it to the directory of the real solutions.
         let eddy = sandbox.0.path().join("target/release/eddy");
         fs::hard_link(env!("CARGO_BIN_EXE_eddy"), eddy).unwrap();
         Some(sandbox)
@@ -134,7 +134,8 @@ impl Sandbox {
             .env("SANDBOX", self.0.path())
             .env("BUILT", build_directory())
             .env_remove("MAELSTROM")
-            // If this test runs under `make`, do not inherit that command's flags and variables.
+            // If this test runs under `make`, `command` must not inherit the flags and variables of that `make`
+            // process.
             .env_remove("MAKEFLAGS")
             .output()
             .unwrap()
@@ -204,8 +205,8 @@ impl Sandbox {
         }
         let error = String::from_utf8_lossy(&output.stderr);
         match output.status.code() {
-            // The stubs are not working nodes, so the test itself may fail (exit code 1) or abort (255). In both cases,
-            // Eddy has accepted the arguments.
+            // The stubs are not working nodes, so Eddy's run may fail (exit code 1) or abort (255). In both cases, Eddy
+            // has accepted the arguments.
             Some(0 | 1 | 255) => Ok(()),
             // Some commands need simulation, which is not available on macOS or in some containers.
             Some(USAGE_ERROR)

@@ -1,5 +1,5 @@
-//! Tests runs that are ended early by SIGINT, SIGTERM or SIGKILL. Such a run must still get a verdict on its partial
-//! history, and every output must show the same verdict.
+//! Tests what happens when SIGINT, SIGTERM or SIGKILL ends a run early. Such a run must still get a verdict on its
+//! partial history, and every output must show the same verdict.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -91,7 +91,7 @@ fn repeated_signals_during_recovery_count_as_one_interrupt() {
         let log = std::fs::read_to_string(&log).unwrap_or_default();
         log.contains("Waiting for recovery").then_some(())
     });
-    // Send several signals. The `timeout` utility sends two: one to the program, and then one to its process group.
+    // Send several signals, as the `timeout` utility does: it signals first the program and then the process group.
     // Eddy may start its analysis between the two signals, and the second signal must not abort the analysis.
     for _ in 0..5 {
         process.send_signal("-TERM");

@@ -1,8 +1,8 @@
 //! Tests how Eddy handles oversized inputs, full disks and control characters.
 //!
-//! `expect` checks the exit code and looks for the given texts in the output. Exit code 2 means an unknown verdict, 254
-//! means bad arguments, and 255 means that the command was aborted. `NODE` in a command line stands for the path of a
-//! node program.
+//! `ProcessOutput::expect` asserts that Eddy exited with the given code, and that its output contains the given
+//! strings. The exit code is 2 for an unknown verdict, 254 for bad arguments, and 255 for an aborted command. `NODE` in
+//! a command line stands for the path of a node program.
 
 use std::fs;
 use std::process::Command;
@@ -123,6 +123,7 @@ fn flood_of_unread_messages_aborts_the_run_and_truncates_the_log() {
     let run = run_script_node(&eddy, "while cat line; do :; done");
     run.expect(255, &["256 MiB of messages unread, n0 the most"]);
     let log = fs::metadata(eddy.path("store/latest/messages.jsonl")).unwrap();
+    // Compare the sizes in whole MiB.
     assert_eq!(log.len() >> 20, RECORDED_MESSAGE_BYTES.get() >> 20);
     eddy.run("messages --limit 0").expect(0, &["is truncated"]);
 }

@@ -111,7 +111,7 @@ fn cluster_can_be_controlled_over_http() {
     let history = std::fs::read_to_string(eddy.path("store/latest/history.edn")).unwrap();
     assert!(
         history.contains("by hand"),
-        "requests by hand are part of the run"
+        "manual requests are part of the run"
     );
 
     // The run saved the commands that it received over HTTP. `eddy test` can replay them.
@@ -134,7 +134,7 @@ fn idle_cluster_keeps_running_and_warns_that_checkers_ignore_a_request() {
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 20");
     let near_zero_rate = json!({ "do": "traffic", "rate": 1e-9 });
     assert_eq!(cluster.post("commands", &near_zero_rate).0, 200);
-    // The workload's own requests have no `note` field, so the checkers ignore this request.
+    // The checkers ignore a request whose fields differ from the workload's requests. Here, `note` is an extra field.
     let echo = json!({ "type": "echo", "echo": 1, "note": 2 });
     for _ in 0..3 {
         assert_eq!(cluster.post("nodes/n0", &echo).0, 200);
@@ -267,7 +267,7 @@ fn start_with_browser(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster
     Some((Cluster::start(eddy, &options), browser))
 }
 
-/// Returns the leader that the title of the cluster's status table names, if any.
+/// Returns the current leader, if any. The leader's name is taken from the title of the cluster's status table.
 fn current_leader(state: &Json) -> Option<String> {
     let title = state["table"]["title"].as_str()?;
     let (leader, _) = title.split_once(" leads in term")?;
@@ -292,8 +292,8 @@ fn browser_shows_raft_votes_commits_and_failover() {
         "there is a run",
         "document.documentElement.dataset.ready === 'true'",
     );
-    // Types `filter` into the filter box of the message list, and clicks the first row. The list updates with a short
-    // delay, so the closure first waits until that row shows `label`.
+    // This closure enters `filter` into the filter box of the message list, and clicks the first row. The list updates
+    // with a short delay, so the closure waits until that row shows `label` before it clicks.
     let select_message = |page: &mut Browser, filter: &str, label: &str| {
         page.evaluate(&format!(
             "{{ const text = document.getElementById('text'); text.value = {filter:?}; text.dispatchEvent(new Event('input')); }}"
@@ -346,7 +346,7 @@ fn browser_shows_raft_votes_commits_and_failover() {
             "document.querySelector('.command').dispatchEvent(new KeyboardEvent('keydown', {{ key: '{key}', bubbles: true }}))"
         )
     };
-    // The right arrow key postpones the kill command, and the left arrow key moves it back.
+    // The right arrow key moves the kill command to a later time, and the left arrow key moves it to an earlier time.
     page.evaluate(&key_press_script("ArrowRight"));
     page.wait_until(
         "the state before the command is unchanged",

@@ -1,5 +1,5 @@
-//! Tests how Eddy launches Maelstrom and reads its results. The tests use a fake Maelstrom, which only copies files
-//! that the real Maelstrom 0.2.4 produced.
+//! Tests how Eddy, this project's test harness, launches Maelstrom and reads Maelstrom's results. The tests use a fake
+//! Maelstrom, which merely copies the recorded output of the real Maelstrom 0.2.4.
 //!
 //! Eddy's exit code is 1 for an invalid run, 254 for a usage error, and 255 for an aborted run.
 
@@ -23,13 +23,13 @@ cp -R ../../recorded $run
 echo "Wrote $run/results.edn"
 "#;
 
-/// A temporary directory that contains a dummy node program, the fake Maelstrom and a `bin` directory. The tests set
-/// `PATH` to that `bin` directory alone.
+/// A temporary directory that contains a dummy node program, the fake Maelstrom and a `bin` directory. The tests put
+/// only that `bin` directory on the `PATH`.
 struct TestDirectory(TempDir);
 
 impl TestDirectory {
-    /// Creates a test directory in which the fake Maelstrom produces an invalid broadcast run. The run's two nodes
-    /// never exchange their values.
+    /// Creates a test directory in which the fake Maelstrom produces an invalid broadcast run. The run is invalid
+    /// because its two nodes never exchange their values.
     fn new() -> TestDirectory {
         let dir = TestDirectory(tempfile::tempdir().unwrap());
         fs::create_dir(dir.path("bin")).unwrap();
@@ -49,8 +49,8 @@ impl TestDirectory {
         dir
     }
 
-    /// Creates a test directory in which the fake Maelstrom produces a run that has no `results.edn`. The sample log
-    /// named `fixture` is copied into the run as `file_name`.
+    /// Creates a test directory in which the fake Maelstrom produces a run that has no `results.edn`. The run contains
+    /// a copy of the sample log `fixture`, under the name `file_name`.
     fn with_log(fixture: &str, file_name: &str) -> TestDirectory {
         let dir = TestDirectory::new();
         fs::remove_file(dir.path("recorded/results.edn")).unwrap();
@@ -68,8 +68,8 @@ impl TestDirectory {
         fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).unwrap();
     }
 
-    /// Runs a program, and returns its exit code and its output. Each stretch of whitespace in the output is replaced
-    /// by one space.
+    /// Runs a program, and returns its exit code and its output. In the output, consecutive whitespace is collapsed
+    /// into one space.
     fn run(&self, program: &Path, arguments: &str) -> (i32, String) {
         let output = Command::new(program)
             .args(arguments.split_whitespace())
@@ -169,11 +169,13 @@ fn missing_tool_is_reported_before_the_first_run() {
             &parts,
         );
         assert!(!dir.path("started").exists());
+        // The script that installs Maelstrom gives the same hints.
         assert_output(
             dir.run(&manifest_path("install-upstream"), ""),
             1,
             &parts[1..],
         );
+        // `check-bench` also checks for Maelstrom's tools, except for `dot`.
         if tool != "dot" {
             assert_output(
                 dir.run(&manifest_path("../scripts/check-bench"), ""),
@@ -210,7 +212,8 @@ fn progress_is_printed_before_the_next_run_starts() {
     assert_eq!(rows, ["3a", "3b"], "{output_at_third_run}");
 }
 
-/// Each run has a file `load.json`, which holds the machine's load average. The test overwrites that file.
+/// Eddy stores the machine's load average with each run, in `load.json`. The test overwrites that file to fake a low
+/// load and a high load.
 #[test]
 fn traffic_report_mentions_load_only_if_the_machine_was_overloaded() {
     let dir = TestDirectory::new();

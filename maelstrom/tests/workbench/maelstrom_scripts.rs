@@ -1,5 +1,5 @@
-//! Tests that Eddy is compatible with scripts that were written for Maelstrom. Such scripts read the standard output,
-//! and the files in `store/latest`.
+//! Tests that Eddy is compatible with scripts that were written for Maelstrom. Such scripts read Maelstrom's stdout and
+//! the files in `store/latest`, a symlink to the directory of the latest run.
 
 use std::fs;
 use std::io::{BufRead, BufReader};

@@ -21,7 +21,7 @@ pub(super) fn misbehaving_node_path() -> PathBuf {
         .and_then(Path::parent)
         .expect("tests are in target/PROFILE/deps");
     let node = target.join("examples/misbehave");
-    assert!(node.exists(), "first: cargo build -p eddy --examples");
+    assert!(node.exists(), "run `cargo build -p eddy --examples` first");
     node
 }
 
@@ -100,10 +100,10 @@ impl ProcessOutput {
     }
 }
 
-/// The timeout of `wait_for`. It is so long that only a bug can make it expire, even on a busy machine.
+/// The timeout of `wait_for`. It is long enough for a busy machine, so a timeout indicates a bug.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Polls until the closure returns a value. Panics after a timeout.
+/// Calls `poll` repeatedly until it returns `Some`, and returns that value. Panics after `WAIT_TIMEOUT`.
 #[track_caller]
 pub(super) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + WAIT_TIMEOUT;
@@ -143,7 +143,7 @@ impl EddyProcess {
         let kill_status = Command::new("kill").args([signal, &pid]).status();
         assert!(
             kill_status.expect("kill runs").success(),
-            "the signal was sent"
+            "the signal could not be sent"
         );
     }
 
@@ -154,7 +154,7 @@ impl EddyProcess {
 
     pub(super) fn wait(&mut self) -> ProcessOutput {
         let exit_status = || self.child.try_wait().expect("eddy can be waited for");
-        let status = wait_for("the end of eddy", exit_status);
+        let status = wait_for("eddy to exit", exit_status);
         ProcessOutput {
             code: status.code(),
             text: std::fs::read_to_string(&self.output).expect("the output is text"),
@@ -164,7 +164,7 @@ impl EddyProcess {
 
 impl Drop for EddyProcess {
     fn drop(&mut self) {
-        // If the test passed, the process has already exited. If the test failed, it may still be running.
+        // If the test passed, the process has already exited. If the test failed, the process may still be running.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -220,7 +220,7 @@ fn node_exit_aborts_the_run_and_shows_its_last_output() {
     );
     assert!(
         eddy.path("store/latest/history.edn").is_file(),
-        "the history is kept"
+        "the history should have been kept"
     );
     assert!(!eddy.path("store/latest/results.edn").exists());
 }
@@ -324,7 +324,7 @@ fn script_without_a_shebang_runs_and_gets_a_data_directory() {
     let eddy = Eddy::new();
     write_program(&eddy.path("node.sh"), SHELL_NODE);
     let mut command = eddy.command("test -w echo --bin node.sh --node-count 1 --time-limit 1");
-    // Point TMPDIR at a missing directory, to check that Eddy does not need it.
+    // Set TMPDIR to a nonexistent path, to check that Eddy needs no temporary directory.
     let output = command.env("TMPDIR", "/no/such/directory").output();
     let run = ProcessOutput::from(output.expect("eddy can be run"));
     run.expect(0, &["looks good"]);
@@ -356,7 +356,7 @@ fn nodes_exit_when_eddy_is_killed() {
 }
 
 /// Sends a signal to Eddy in the middle of a run, and waits for Eddy and all nodes to exit. Returns Eddy's exit code,
-/// or `None` if the signal killed Eddy before it could exit.
+/// or `None` if the signal killed Eddy outright.
 fn exit_code_after_signal(signal: &str) -> Option<i32> {
     let eddy = Eddy::new();
     let mut process = EddyProcess::start(
@@ -366,7 +366,7 @@ fn exit_code_after_signal(signal: &str) -> Option<i32> {
     let pids: Vec<String> = (0..3)
         .map(|node| {
             wait_for("the process id in a node's log", || {
-                assert!(!process.has_exited(), "eddy ended by itself");
+                assert!(!process.has_exited(), "eddy exited before the signal");
                 let log = eddy.path(&format!("store/current/node-logs/n{node}.log"));
                 let text = std::fs::read_to_string(log).unwrap_or_default();
                 let pid = text.lines().find_map(|line| line.strip_prefix("pid "));
@@ -378,7 +378,7 @@ fn exit_code_after_signal(signal: &str) -> Option<i32> {
     process.send_signal(signal);
     let output = process.wait();
     for pid in pids {
-        wait_for("the end of a node", || (!is_running(&pid)).then_some(()));
+        wait_for("a node to exit", || (!is_running(&pid)).then_some(()));
     }
     output.code
 }
@@ -425,7 +425,7 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
     eddy.run("test -w echo --bin /bin/sh --node-count 1 --time-limit 1 -- node.sh")
         .expect(0, &["Everything looks good!"]);
 
-    // This script starts the node only if it is invoked through a link named `environment`.
+    // If this script is invoked through a link named `environment`, it starts the node. Otherwise it fails.
     let link_only_script =
         format!("#!/bin/sh\ncase $0 in */environment) exec '{node}';; esac\nexit 3\n");
     write("program", link_only_script);

@@ -94,7 +94,7 @@ fn swarm_reports_the_recovery_time_and_the_failovers() {
     assert_eq!(recovery["recovered"], 1, "{recovery}");
     assert!(recovery["worst-s"].as_f64().unwrap() < 3.0, "{recovery}");
     assert!(recovery["outages"].as_u64() > Some(0), "{recovery}");
-    // After the run, Eddy injects outages that each affect a minority of the nodes. An outage counts as a failover if
-    // the remaining nodes accept writes while it lasts.
+    // After the workload ends, Eddy injects outages that each affect a minority of the nodes. It counts a failover if
+    // the other nodes accept writes during an outage.
     assert_eq!(recovery["failovers"], recovery["outages"]);
 }

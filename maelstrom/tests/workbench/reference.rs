@@ -1,4 +1,4 @@
-//! Checks that `reference.json` is up to date. That file holds the simulated results of this repository's programs. It
+//! Checks that `reference.json` is up to date. That file holds the results of simulating this repository's programs. It
 //! ships with Eddy, so that users have a baseline for their own results. `make reference` regenerates the file.
 
 use std::path::Path;
@@ -71,6 +71,7 @@ fn final_step_only(mut steps: Vec<Program>) -> Vec<Program> {
 /// Returns the programs that have reference results. If `eddy rank` supports a challenge, the list includes every step
 /// of that challenge's lesson. For the other multi-node challenges, the list includes only the final solution.
 fn reference_programs() -> Vec<Program> {
+    // A *profile* is a preset for the broadcast node's batching windows (`Windows`).
     use broadcast::{Broadcast, Windows};
     let profile = |name: &str, windows: Windows| {
         let make_node = move |cx: &Context| AnyNode::new(Broadcast::new(cx, windows));
@@ -81,7 +82,7 @@ fn reference_programs() -> Vec<Program> {
             make_node,
         )
     };
-    // Omit the `read-write` step, which is incorrect, and too slow to simulate at the challenges' request rate.
+    // Omit the `read-write` step. It is incorrect, and it is too slow to simulate at the challenges' request rate.
     let mut kafka_steps = lesson_steps(&["5b", "5c"], kafka::Variant::node);
     kafka_steps.retain(|step| step.name != "read-write");
     let lists = [

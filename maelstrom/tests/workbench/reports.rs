@@ -1,8 +1,8 @@
-//! Checks that a run's report pages are well-formed and complete, and that they escape all text from nodes.
+//! Checks that the pages of a run's report are well-formed and complete, and that all text from nodes is escaped.
 //!
-//! Many tests use `simulate_hostile_gossip`, which simulates a broadcast run with partitions and one kill. Its argument
-//! is the number of requests per second. The run's nodes send *hostile* text, such as a `<script>` tag, which would
-//! break a page that failed to escape it.
+//! Many tests use `simulate_hostile_gossip`, which simulates a broadcast run with several partitions and one killed
+//! node. Its argument is the number of requests per second. The nodes in that run send *hostile* text, such as a
+//! `<script>` tag. Without escaping, such text would break a page.
 
 pub(crate) mod browser;
 mod links;
@@ -29,8 +29,8 @@ fn messages_page_lists_every_message_and_its_fate() {
     assert!(sent > received, "no message was lost");
     let reports = Reports::from_run(&run);
     let data = reports.embedded_json("messages.html");
-    // The data is stored in columns with one-letter keys. `data["m"]["f"]` holds each message's *fate* (received, lost
-    // and so on), as an index into the list of names in `data["fates"]`.
+    // The data is stored in columns with one-letter keys. `data["m"]["f"]` holds each message's *fate*, such as
+    // received or lost. A fate is stored as an index into `data["fates"]`, which lists the names.
     let fates = data["m"]["f"].as_array().unwrap();
     assert_eq!(fates.len(), sent);
     let is_received = |fate: &&Json| data["fates"][fate.as_u64().unwrap() as usize] == "received";
@@ -122,7 +122,7 @@ fn index_page_explains_the_failure_and_has_no_broken_links() {
         links::assert_target_exists(&reports, &operations, &link);
     }
     assert!(reports.results.explanation().is_some() && page.contains("<h2>Why</h2>"));
-    // Writing the reports adds the entries `perf` (for the plots) and `timeline` to the results.
+    // When the report is written, two entries are attached to the results: `perf` (for the plots) and `timeline`.
     let perf = reports.results.attached("perf").unwrap();
     assert_eq!(
         perf.to_string(),
@@ -164,8 +164,8 @@ fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
     assert!(perf.to_string().contains("latency-raw.svg"), "{perf}");
 }
 
-/// On the index page, the CSS class `valid` colors the verdict green. Two leaders in one term prove a bug, but a late
-/// reply does not.
+/// On the index page, the CSS class `valid` colors the verdict green. A warning about two leaders in one term proves a
+/// bug, but a warning about a late reply does not.
 #[test]
 fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
     let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";

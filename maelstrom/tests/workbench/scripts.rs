@@ -59,8 +59,9 @@ fn workflows_pass_lints() {
     }
 }
 
-/// The script that installs Maelstrom must verify its download on macOS, which has `shasum` but no `sha256sum`. This
-/// test provides a fake `shasum` that prints a wrong checksum, so the script must reject the download.
+/// The script that installs Maelstrom verifies the checksum of its download. That must also work on macOS, which has
+/// `shasum` but no `sha256sum`. This test provides a fake `shasum` that prints a wrong checksum, so the script must
+/// reject the download.
 #[test]
 fn install_script_falls_back_to_shasum() {
     let tools = ["bash", "curl", "bzip2", "mktemp", "cut", "rm", "dirname"];
@@ -97,10 +98,12 @@ fn install_script_falls_back_to_shasum() {
     );
 }
 
+/// `scripts/book` builds the book, a website, in `target/book`. Cargo's `book` profile would use the same directory by
+/// default, so the script must send Cargo's output elsewhere.
 #[test]
 fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     // This shell script stands in for Cargo. Its `build` command creates Cargo's output directories. Its `run` command
-    // succeeds only if `target/book`, the directory for the book's website, is empty.
+    // succeeds only if `target/book` is empty.
     let fake_cargo = r#"#!/bin/sh
         to=${CARGO_TARGET_DIR:-target}
         case $1 in

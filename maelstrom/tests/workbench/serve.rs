@@ -56,8 +56,10 @@ impl Drop for Server {
 fn server_recovers_from_file_descriptor_exhaustion() {
     let eddy = Eddy::new();
     let server = Server::start(&eddy, r#"ulimit -n 24; exec "$0" serve --port 0"#);
+    // The server is limited to 24 open files, so 60 connections exhaust its file descriptors.
     let connections: Vec<TcpStream> = (0..60).map(|_| server.connect()).collect();
     drop(connections);
+    // The server must respond normally again. That includes rejecting unsupported methods and foreign host names.
     for (method, host, status) in [
         ("GET", "localhost", "200 OK"),
         ("DELETE", "localhost", "405"),

@@ -33,8 +33,8 @@ impl Node for Echo {
     }
 }
 
-/// The job that the tests below run in child processes. If the environment variable `SHARDS_FAIL_AT` is set, the job
-/// fails on that seed.
+/// The other tests in this file run this job in child processes. They can make one seed fail by naming it in the
+/// environment variable `SHARDS_FAIL_AT`.
 #[test]
 fn small_job() {
     let failing_seed = std::env::var("SHARDS_FAIL_AT").ok();
@@ -52,8 +52,8 @@ fn small_job() {
     });
 }
 
-/// Starts `small_job` in a child process. If `shard` is given, such as `1/3`, the process runs only that shard.
-/// Otherwise it runs all seeds.
+/// Starts `small_job` in a child process. `shard` selects the seeds to run. For example, `1/3` is the first of three
+/// shards, and `None` means all seeds.
 fn spawn_job(shard: Option<&str>, results_file: &Path, failing_seed: Option<&str>) -> Child {
     let mut job = Command::new(std::env::current_exe().expect("the test binary has a path"));
     job.args(["--exact", "shards::small_job"])
@@ -87,6 +87,7 @@ fn run_three_shards(directory: &Path, failing_seed: Option<&str>) -> Vec<PathBuf
     files
 }
 
+/// Runs the merge script, which combines the result files of a job's shards and prints a summary.
 fn merge_results(files: &[PathBuf]) -> Output {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/merge-seeds");
     Command::new(script)

@@ -1,6 +1,6 @@
 //! Tests `eddy test --simulate`, which runs node programs in virtual time. Every test runs the program
-//! `simulated/node.py`, and selects the program's behavior with the argument after `--`. With `retry`, the node keeps
-//! resending its values to its peers. With `once`, it sends each value only once.
+//! `simulated/node.py`, and selects the program's behavior with the argument after `--`. For example, with `retry` the
+//! node keeps resending its values to its peers, and with `once` it sends each value only once.
 //!
 //! The tests check Eddy's exit code: 0 means success, 1 a failed test, 254 a usage error, and 255 an aborted run.
 
@@ -113,6 +113,7 @@ fn restarted_node_gets_its_topology_before_any_request() {
         "test --simulate -w broadcast --bin ./node {options} --seed 1 -- slow-start"
     ));
     let log = read_stored_file(&eddy, "node-logs/n0.log");
+    // The node logs the type of each request. An `init` request marks each start of the node.
     let kinds = Vec::from_iter(log.lines().filter_map(|line| line.strip_prefix("got ")));
     let requests_per_incarnation = Vec::from_iter(kinds.split(|kind| *kind == "init").skip(1));
     assert_eq!(requests_per_incarnation.len(), 2, "{log}");
@@ -124,7 +125,8 @@ fn restarted_node_gets_its_topology_before_any_request() {
 #[test]
 fn simulation_hides_the_host_environment_and_removes_temporary_files() {
     let Some(eddy) = python_fixture() else { return };
-    // The node imports this module. Python would normally compile it only in the first run, and then cache it.
+    // The node imports this module. Python would normally compile it in the first run and use the cached bytecode in
+    // the second run. That difference must not affect the simulation.
     fs::write(eddy.path("cold.py"), "").unwrap();
     let node_log_with = |temp_dir: &str, old_pwd: &str| {
         fs::create_dir(eddy.path(temp_dir)).unwrap();
@@ -154,6 +156,7 @@ fn seeds_are_grouped_by_anomaly_and_one_run_is_kept() {
     let Some(eddy) = python_fixture() else { return };
     let options = "--nemesis partition --seeds 3..5 --json --junit seeds.xml";
     let mut command = eddy.command(&format!("{G_SET_TEST} {options} -- once"));
+    // Eddy appends a summary of the seeds to the file that `EDDY_RESULTS` names.
     let output = command.env("EDDY_RESULTS", "shard.jsonl").output().unwrap();
     assert_eq!(output.status.code(), Some(1));
     let report: Json = serde_json::from_slice(&output.stdout).unwrap();
@@ -201,6 +204,7 @@ fn shrinking_yields_a_replayable_run_with_one_lost_add() {
 #[test]
 fn nondeterministic_replay_reports_the_first_differing_message() {
     let Some(eddy) = python_fixture() else { return };
+    // The node counts its runs in a file and puts the count into its replies, so a replay differs from the first run.
     eddy.run(
         "test --simulate -w echo --bin ./node --node-count 1 --time-limit 1 --seed 1 -- count-runs",
     )
@@ -246,6 +250,7 @@ fn run_aborts_if_a_node_does_not_read_stdin() {
 #[test]
 fn requests_overlap_even_with_zero_latency() {
     let Some(eddy) = python_fixture() else { return };
+    // With `racy`, the node generates duplicate IDs if two requests overlap.
     let options = "--node-count 1 --concurrency 4 --rate 1000 --time-limit 1 --seed 1";
     eddy.run(&format!(
         "test --simulate -w unique-ids --bin ./node {options} -- racy"
@@ -257,6 +262,7 @@ fn requests_overlap_even_with_zero_latency() {
 fn partition_time_in_a_live_cluster_decides_the_verdict_and_the_run_is_replayable() {
     let Some(eddy) = python_fixture() else { return };
     let options = "--simulate -w g-set --bin ./node --node-count 2 --time-limit 3 --seed 1 -- once";
+    // The test controls this cluster over HTTP, and requests one run for each partition time.
     let cluster = Cluster::start(&eddy, options);
     let verdict_with_partition_at = |at: f64| {
         let cut = json!({ "at": at, "do": "cut", "groups": [["n0"], ["n1"]] });
@@ -264,6 +270,8 @@ fn partition_time_in_a_live_cluster_decides_the_verdict_and_the_run_is_replayabl
             cluster.post("run", &json!({ "commands": cut.to_string(), "seconds": 3 }));
         response["verdict"].clone()
     };
+    // The run lasts 3 s. A partition at the very end is harmless, but a partition at the start keeps values from
+    // reaching the other node.
     assert_eq!(verdict_with_partition_at(2.9999), "valid");
     assert_eq!(verdict_with_partition_at(0.000_123), "invalid");
     cluster.interrupt();

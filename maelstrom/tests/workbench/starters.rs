@@ -118,7 +118,8 @@ fn assert_passes(language: &Language, directory: &Path, workload: &str) {
     assert!(text.contains("Everything looks good!"), "{name}: {text}");
 }
 
-/// Simulates the same seed twice with concurrent requests, and asserts that both runs have identical messages.
+/// Simulates two runs with the same seed, and asserts that their messages are identical. The node handles concurrent
+/// requests in both runs.
 fn assert_deterministic(language: &Language, directory: &Path) {
     if SupervisedHost::check_available().is_err() {
         return eddy_bench::skip::skipped("ptrace on Linux");

@@ -1,5 +1,5 @@
-//! Tests `store/`, the directory in which Eddy saves the output files of each run. The tests cover the files' contents,
-//! runs from earlier releases, and the cleanup of old runs and leftover processes.
+//! Tests `store/`, the directory in which Eddy saves the output files of each run. The tests cover the contents of
+//! those files, compatibility with earlier releases, and the cleanup of old runs and leftover processes.
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
@@ -13,7 +13,7 @@ use crate::processes::{Eddy, EddyProcess, is_running, wait_for};
 
 /// Writes a shell script that runs `prologue` and then executes a correct node.
 fn write_node(eddy: &Eddy, prologue: &str) {
-    // This node misbehaves only if an argument tells it to, and the script passes no arguments.
+    // Despite its name, this node behaves correctly when it is started without arguments.
     let node = crate::processes::misbehaving_node_path();
     let script = format!("#!/bin/sh\n{prologue}\nexec '{}'\n", node.display());
     fs::write(eddy.path("node.sh"), script).unwrap();
@@ -34,7 +34,7 @@ fn states_are_stored_as_deltas_and_exported_in_full() {
         r#"state += {"has":[101]}"#.to_owned(),
     ];
     write_node(&eddy, &format!("echo '{}' >&2", lines.join("\n")));
-    // `expect` checks the exit code, and that the output contains the given strings.
+    // `expect` takes the expected exit code and a list of strings that the output must contain.
     eddy.run(ECHO_TEST).expect(0, &[]);
 
     let stored = fs::read_to_string(eddy.path("store/latest/states.jsonl")).unwrap();

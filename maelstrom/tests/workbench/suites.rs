@@ -1,6 +1,6 @@
 //! Tests `eddy suite`, mostly with a script that stands in for Maelstrom. A *suite* is a named test with targets for
-//! its metrics. There are two kinds of target. A *limit* comes from the challenge. A *goal* is a target that we set for
-//! our own solutions.
+//! its metrics. There are two kinds of target. A *limit* comes from the challenge, and a *goal* comes from the suite's
+//! author. The goals of a built-in suite apply only to this repository's solutions.
 //!
 //! Eddy exits with 254 for bad arguments, and with 255 for an aborted run.
 
@@ -212,7 +212,8 @@ fn exit_code_reflects_missed_goals_and_problems_with_maelstrom() {
         "maelstrom",
         &FAKE_MAELSTROM.replace(":ok-fraction 1.0", ":ok-fraction 0.5"),
     );
-    // The built-in suite misses its goal. That is not a failure here, because the goal is enforced only in simulation.
+    // The built-in suite's goal is an `ok-fraction` of 1. Missing it is not a failure here, because built-in goals are
+    // enforced only in simulation.
     let (code, text) = run_eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(0), "{text}");
     assert!(
@@ -228,8 +229,8 @@ fn exit_code_reflects_missed_goals_and_problems_with_maelstrom() {
         text.contains("0.5, below our goal of 1") && text.contains("NOT MET"),
         "{text}"
     );
-    // Challenge 1 (echo) has no limit. Our goal does not apply either, because `--bin` selects a program other than our
-    // solution.
+    // Challenge 1 (echo) sets no limits. The goal does not apply either, because `--bin` selects the user's program
+    // instead of this repository's solution.
     let (code, text) = run_eddy(dir.path(), "suite 1 --bench maelstrom --bin ./echo");
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("goals do not apply"), "{text}");
@@ -300,7 +301,8 @@ fn installer_rejects_an_archive_with_the_wrong_checksum() {
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success());
     let has_curl = Command::new("curl").arg("--version").output().is_ok();
-    // If the download succeeds, the error message shows the expected checksum, which begins with these digits.
+    // With `curl`, the installer gets as far as the checksum test. Its error message shows the expected checksum, which
+    // begins with these digits.
     let expected = if has_curl {
         "301ec71d6b12af0d"
     } else {

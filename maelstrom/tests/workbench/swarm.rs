@@ -1,5 +1,7 @@
 //! Tests `eddy test NAME --swarm` and the adversary nemesis on real node programs. A swarm is a search over many runs
 //! with randomized settings and faults. The adversary chooses its faults by observing the cluster.
+//!
+//! Names such as `1` and `3c` refer to Fly.io's challenges. The last argument of `run_eddy` is the expected exit code.
 
 use std::fs;
 
@@ -18,8 +20,8 @@ for line in sys.stdin:
         print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// A node that sends wrong echo replies. If it gets the argument `stalls`, it also suspends Eddy (its parent process)
-/// for half a second during `init`.
+/// A node that sends wrong echo replies. If its command line contains `stalls`, it also suspends Eddy (its parent
+/// process) for half a second during `init`.
 const WRONG_ECHO_NODE: &str = r#"
 import json, os, signal, sys, time
 for line in sys.stdin:
@@ -90,7 +92,8 @@ fn swarm_is_suggested_and_injects_only_the_faults_of_its_challenge() {
     };
     let passing_result = run_swarm("3b", 0);
     assert_eq!(passing_result["runs"], 6);
-    // A strategy is a way of searching for bugs. `preempted` counts the strategy's runs that used `--preempt`.
+    // The swarm divides its runs among search strategies, such as random faults or high load. `preempted` counts the
+    // runs that used `--preempt`, which pauses a node's threads to expose races.
     assert_eq!(passing_result["strategies"][0]["faults"][0], "delay");
     assert_eq!(passing_result["strategies"][1]["preempted"], 2);
     assert_eq!(run_swarm("3c", 1)["failure"]["anomalies"][0], "lost");
@@ -113,8 +116,8 @@ fn unresponsive_program_fails_the_swarm() {
     );
 }
 
-/// Tests [`WRONG_ECHO_NODE`] with a swarm, and returns the JSON result. `--bench eddy` makes Eddy run the node in real
-/// time instead of simulating it. `argument` is passed to the node.
+/// Tests [`WRONG_ECHO_NODE`] with a swarm, and returns the JSON result. `--bench eddy` selects the real-time test
+/// harness instead of the simulator. `argument` is passed to the node.
 fn run_real_time_swarm(dir: &TempDir, argument: &str) -> Json {
     fs::write(dir.path().join("echo.py"), WRONG_ECHO_NODE).unwrap();
     let options = "--swarm --bench eddy --seeds 2 --rate 20 --json";
@@ -127,8 +130,8 @@ fn report_is_kept_for_a_real_time_failure() {
     let dir = create_test_directory();
     let result = run_real_time_swarm(&dir, "");
     assert_eq!(result["bench"], "eddy");
-    // A real-time swarm discards a failed run if Eddy stalled during it. On a busy machine that can happen to both
-    // runs, and then there is no failure to check.
+    // A real-time swarm discards a failed run if Eddy stalled during that run. This swarm has two runs. On a busy
+    // machine both may be discarded, which leaves no failure to check.
     if result["discarded"] != 2 {
         let failure = &result["failure"];
         let directory = dir.path().join(failure["directory"].as_str().unwrap());

@@ -30,8 +30,8 @@ pub enum Metric {
     P99,
     /// The maximum latency, in ms.
     Max,
-    /// The worst real-time lag in the Kafka workload, in ms. A poll's lag is how long its client had been behind the
-    /// end of the log.
+    /// The worst lag of any poll in the Kafka workload, in ms. A poll's *lag* is how long the polling client had been
+    /// missing a message that was already in the log.
     Lag,
     /// A workload-specific metric, such as `failover-median-ms`. The string is the metric's key in the `:workload`
     /// section of the results. A target for such a metric is always an upper bound.
@@ -107,7 +107,7 @@ impl TryFrom<String> for Metric {
 pub struct Metrics {
     /// The checker's verdict on the run.
     pub verdict: Verdict,
-    /// The time from the start of the history to its last entry, or zero if that time is unknown.
+    /// The duration of the history, up to its last entry. It is zero if the duration is unknown.
     pub length: Duration,
     /// The number of operations that clients invoked.
     pub operations: usize,

@@ -64,8 +64,8 @@ impl Clock {
     }
 }
 
-/// Multiplies a duration by `factor`. The result is exact for a factor of 1. On overflow, returns a huge duration that
-/// still leaves room for additions.
+/// Multiplies a duration by `factor`. The result is exact for a factor of 1. On overflow, returns a quarter of
+/// `Duration::MAX`, so that callers can still add to the result.
 fn scale_duration(duration: Duration, factor: f64) -> Duration {
     match factor {
         1.0 => duration,

@@ -1,6 +1,6 @@
 //! Selects which *decisions* of a run are kept when the run is replayed. A decision is an event that a replay can omit,
-//! such as a client operation or a fault. The shrinker tries omitting decisions in order to find a smaller run that
-//! still fails.
+//! such as a client operation or a fault. Omitting decisions lets the test harness shrink a failing run to a smaller
+//! run that still fails.
 
 use std::collections::BTreeSet;
 

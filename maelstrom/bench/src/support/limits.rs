@@ -1,15 +1,15 @@
 //! Limits on node output, command-line options and files. A test checks that `docs/eddy.md` lists the same values.
 //!
-//! Each limit is far above what the Fly.io challenges need. It is also low enough that Eddy needs at most 2 GB of
-//! address space, even if a run reaches the limit.
+//! Each limit is far above what the Fly.io challenges need. It is also low enough that Eddy, the test harness, stays
+//! within 2 GB of address space when a run reaches the limit.
 
 use std::fmt;
 use std::io::{self, BufRead, Read};
 
 const MIB: u64 = 1 << 20;
 
-/// The maximum length of a line on a node's stdout. A reply of this size holds four million values. Once parsed, the
-/// reply takes about 15 times its size in memory.
+/// The maximum length of a line on a node's stdout. This limit is enough for a reply with four million values. Once
+/// parsed, the reply takes about 15 times its size in memory.
 pub const LINE_BYTES: Limit = Limit::Bytes(32 * MIB);
 
 /// The maximum length of a line on a node's stderr. A longer line is split.
@@ -18,12 +18,12 @@ pub const STDERR_LINE_BYTES: Limit = Limit::Bytes(MIB);
 /// The maximum size of a node's log. This is more than anyone would read, yet small enough not to fill a disk.
 pub const NODE_LOG_BYTES: Limit = Limit::Bytes(32 * MIB);
 
-/// The maximum amount of data buffered in each of three places: the network, the nodes' stdin queues, and the nodes'
-/// unfinished output lines.
+/// The maximum amount of buffered data. The limit applies separately to messages in the network, input that nodes have
+/// not read yet, and output lines that nodes have not finished.
 pub const BACKLOG_BYTES: Limit = Limit::Bytes(256 * MIB);
 
-/// The maximum number of messages in `messages.jsonl`. The busiest Fly.io challenge sends a tenth as many. Rendering a
-/// run's report takes about 300 bytes of memory per message.
+/// The maximum number of messages in `messages.jsonl`. The busiest Fly.io challenge sends a tenth as many messages. The
+/// limit bounds memory use, because rendering a run's report takes about 300 bytes per message.
 pub const RECORDED_MESSAGES: Limit = Limit::Count(2_000_000);
 
 /// The maximum total size of the message bodies in `messages.jsonl`.
@@ -49,15 +49,15 @@ pub const RECORDED_LOG_LINE_CHARS: Limit = Limit::Count(1_000);
 /// messages or operations, for example with `--log-net-send`.
 pub const RUN_LOG_BYTES: Limit = Limit::Bytes(256 * MIB);
 
-/// The maximum size of each of these files when Eddy reads a stored run: `test.json`, `results.json`, `results.edn` and
-/// `failure.txt`.
+/// The maximum size of a file that Eddy reads from a stored run. The limit applies to `test.json`, `results.json`,
+/// `results.edn` and `failure.txt`.
 pub const STORED_FILE_BYTES: Limit = Limit::Bytes(64 * MIB);
 
-/// The maximum node count on the command line. Memory use is quadratic in the node count, because every node receives
-/// the names of all nodes. The fully connected topology (`total`) also lists all peers of every node.
+/// The maximum node count that the command line accepts. Memory use is quadratic in the node count, because every node
+/// receives the names of all nodes. The fully connected topology (`total`) also lists all peers of every node.
 pub const NODES: Limit = Limit::Count(2_000);
 
-/// The maximum number of client threads on the command line, across all nodes.
+/// The maximum total number of client threads that the command line accepts.
 pub const CLIENTS: Limit = Limit::Count(100_000);
 
 /// The maximum value of an option that takes a number of seconds or a number of runs. A larger number of seconds could
@@ -67,22 +67,24 @@ pub const SECONDS_OR_RUNS: Limit = Limit::Count(1_000_000_000_000);
 /// The maximum latency or delay, in milliseconds. This is more than eleven days.
 pub const MILLISECONDS: Limit = Limit::Count(1_000_000_000);
 
-/// The maximum value of `--key-count`, the number of keys in use at a time. Their memory is allocated up front.
+/// The maximum value of `--key-count`, the number of keys in use at a time. Memory for that many keys is allocated up
+/// front.
 pub const KEYS: Limit = Limit::Count(1_000_000);
 
-/// The maximum value of `--max-writes-per-key`, the number of writes after which a workload replaces a key with a new
-/// key. No run has this many writes, so the maximum value means that keys are never replaced.
+/// The maximum value of `--max-writes-per-key`. A workload replaces a key once the key has had that many writes. No run
+/// has a billion writes, so setting the option to this limit means that keys are never replaced.
 pub const WRITES_PER_KEY: Limit = Limit::Count(1_000_000_000);
 
 /// The maximum number of steps in one operation. A step is a micro-operation of a transaction (`--max-txn-length`) or a
 /// line item of an order (`--max-lines`).
 pub const STEPS: Limit = Limit::Count(10_000);
 
-/// The maximum value of `--products`, the number of products that clients can order. At the end of a run, clients query
-/// every product on every node.
+/// The maximum value of `--products`, the number of products in the `orders` workload. At the end of a run, clients
+/// query every product on every node.
 pub const PRODUCTS: Limit = Limit::Count(10_000);
 
-/// The maximum value in `--capacities`, which sets how many jobs each node can run at once.
+/// The maximum number of job slots per node in `--capacities`. In the `jobs` workload, each running job occupies one
+/// slot.
 pub const SLOTS: Limit = Limit::Count(10_000);
 
 /// The maximum number of new jobs per second. Jobs are generated even while all clients are busy, and then wait in
@@ -123,7 +125,8 @@ impl fmt::Display for Limit {
 }
 
 /// The remaining capacity of a file that records a run, such as `messages.jsonl`. The writer stops when the quota is
-/// exhausted. A reader can detect this truncation by counting the file's entries against the same quota.
+/// exhausted. To detect such a truncated file, a reader charges each entry to a fresh quota, and checks whether that
+/// quota runs out.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Quota {
     entries: u64,
@@ -163,13 +166,15 @@ impl Quota {
 /// Reads the next line of a file such as `messages.jsonl` into `line`, overwriting the old content. The line break is
 /// included. Returns `false` at the end of the file.
 ///
-/// Invalid UTF-8 becomes U+FFFD. For example, a full disk can cut off the file in the middle of a character.
+/// Invalid UTF-8 is replaced with U+FFFD. Invalid bytes can occur, for example, if a full disk truncates the file in
+/// the middle of a character.
 ///
 /// # Errors
 ///
 /// Returns an error if the file cannot be read, or if the line is longer than Eddy could have written.
 pub(crate) fn read_record_line(reader: &mut impl BufRead, line: &mut String) -> io::Result<bool> {
-    // Allow for the timestamp and node names that a recorded line contains in addition to the node's output.
+    // Besides the node's output, a recorded line contains a timestamp and node names. Double the limit to leave room
+    // for them.
     let line_limit = Limit::Bytes(2 * LINE_BYTES.get());
     let mut bytes = std::mem::take(line).into_bytes();
     bytes.clear();
@@ -201,6 +206,7 @@ mod tests {
     fn quota_is_exhausted_by_either_limit() {
         let count_accepted = |mut quota: Quota| (0..9).take_while(|_| quota.try_charge(10)).count();
         assert_eq!(count_accepted(Quota::new(2, 1000)), 2);
+        // After two entries of 10 bytes, 5 bytes remain, so a third entry is still accepted.
         assert_eq!(count_accepted(Quota::new(1000, 25)), 3);
     }
 

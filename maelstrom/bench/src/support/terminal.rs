@@ -1,8 +1,8 @@
 //! Prints to standard output, and escapes control characters in everything that Eddy prints.
 //!
 //! Node replies, logs and files can contain control characters that move the cursor, set the window title or write to
-//! the clipboard. All output of this module and of [`eprint_line`](crate::stderr::eprint_line) is [`escaped`], so
-//! callers can safely print untrusted text.
+//! the clipboard. This module and [`eprint_line`](crate::stderr::eprint_line) pass all their output through
+//! [`escaped`], so callers can safely print untrusted text.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -41,7 +41,8 @@ pub fn escaped(text: &str) -> Cow<'_, str> {
     Cow::Owned(result)
 }
 
-/// Returns whether `c` is a bidirectional formatting character, or a control character other than a line break or tab.
+/// Returns true for control characters other than line breaks and tabs, and for characters that change the text
+/// direction.
 fn needs_escape(c: char) -> bool {
     let changes_direction = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     (c.is_control() && c != '\n' && c != '\t') || changes_direction
@@ -83,7 +84,7 @@ pub fn record_write_result(write_result: io::Result<()>) {
 }
 
 /// Returns the first error that occurred while writing to standard output, if any. Eddy keeps running after such an
-/// error, so that the current test run is still checked and stored. It reports the error when it exits.
+/// error, so that it can still check and store the current test run. Eddy reports the error on exit.
 pub fn failure() -> Option<&'static io::Error> {
     FIRST_WRITE_ERROR.get()
 }

@@ -64,8 +64,8 @@ pub(crate) fn is_message_echo(line: &str) -> bool {
     has_echo_prefix && (has_envelope || is_go_struct)
 }
 
-/// Keeps the first `max_chars` characters of a line. If the line was longer, appends a space and an ellipsis. Unlike in
-/// `shortened`, the ellipsis does not count toward the limit.
+/// Keeps the first `max_chars` characters of a line. If the line was longer, appends a space and an ellipsis. The
+/// result can therefore exceed `max_chars`, whereas the result of `shortened` cannot.
 pub fn cut_off(line: &str, max_chars: usize) -> String {
     let prefix = first_chars(line, max_chars);
     if prefix.len() < line.len() {

@@ -13,7 +13,7 @@ use eddy_bench::workload::{self, Settings};
 use eddy_judge::check::models::{self, Options};
 use eddy_judge::notation;
 
-/// Anomalies that the checkers report even though the history is still valid.
+/// Anomalies that are reported but do not make a history invalid.
 const ALLOWED_ANOMALIES: [&str; 2] = ["stale", "int-send-skip"];
 
 /// The workloads for which `eddy check` uses the same anomaly names as `eddy test`.
@@ -69,8 +69,8 @@ impl Example<'_> {
         needs_sessions.then_some("strong-session-serializable")
     }
 
-    /// Returns the example's history. An example may omit an invocation, which is then inserted directly before its
-    /// completion.
+    /// Returns the example's history. If the example omits an operation's invocation, this method inserts the
+    /// invocation directly before the completion.
     fn history(&self) -> History {
         let mut pending_processes = Vec::new();
         let mut entries = Vec::new();
@@ -113,7 +113,7 @@ impl Example<'_> {
         }
         let results = check::check(&self.history(), workload, &settings, None);
         let mut names = anomaly_names(results.workload());
-        // `terms` returns the headings in `anomalies.md` that apply to this run.
+        // `terms` returns a short name, such as `never-ok`, for each problem in the results.
         names.extend(results.terms());
         (results.verdict(), names)
     }
@@ -130,7 +130,7 @@ impl Example<'_> {
         options
             .consistency
             .extend(self.consistency_model().map(String::from));
-        let model = models::find(self.workload()).expect("the model exists");
+        let model = models::find(self.workload()).expect("the workload has a checker");
         let analysis = model.check(&self.history(), &options);
         Some((analysis.verdict(), anomaly_names(&*analysis)))
     }

@@ -1,5 +1,5 @@
-//! Tests the layering of the crate. Each directory directly under `src/` is a *group* of modules, and a group must not
-//! import from a higher group.
+//! Tests the layering of the crate. Each directory directly under `src/` is a *group* of modules. The groups form
+//! layers, and a group must not import from a higher layer.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,9 @@
-//! Tests the recovery check (also called the convergence check), which runs after a test's last operation. Some of the
-//! test nodes recover. Others are similar, but recover slowly, get stuck or lose data.
+//! Tests the recovery check, also called the convergence check. This check starts after the last operation of a run,
+//! and determines whether the cluster becomes healthy again. The tests use small nodes that recover promptly, recover
+//! slowly, get stuck or lose data.
 //!
-//! `Simulation::check_convergence` enables the check. `Simulation::outages` also enables it, and afterward injects
-//! further faults to see how the cluster recovers from them.
+//! `Simulation::check_convergence` enables the check. `Simulation::outages` enables it too, and adds a list of
+//! *outages*. These are further faults, which are injected after the check to see how the cluster recovers from them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -30,7 +31,7 @@ fn warning_text(run: &Run, kind: WarningKind) -> Option<&str> {
     matching_warning.map(|warning| &*warning.first)
 }
 
-/// Asserts that the recovery check reported `status`, and that its evidence contains the text `evidence`.
+/// Asserts that the recovery check reported `status`, and that its explanation (`evidence`) contains `expected_text`.
 #[track_caller]
 fn assert_status(run: &Run, status: RecoveryStatus, evidence: &str) {
     let recovery = run.recovery();
@@ -43,15 +44,15 @@ fn refusal() -> Value {
     json!({ "type": "error", "code": ErrorCode::TemporarilyUnavailable, "text": "busy" })
 }
 
-/// How the nodes replicate the elements of the set.
+/// How a `SetNode` replicates its elements, and which defect it has, if any.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Replication {
     /// Every node sends its whole set to every other node at this interval.
     Gossip(Duration),
     /// A node sends its whole set once after each write.
     OnWrite,
-    /// A node sends each value to each peer, and retries with a 1 s timeout. Once a peer has acknowledged the value,
-    /// the node never sends it to that peer again.
+    /// A node sends each new value to each peer, and retries if no acknowledgement arrives within 1 s. Once a peer has
+    /// acknowledged the value, the node never sends it to that peer again.
     RetryUntilAcked,
     /// Like `Gossip`, but a node sends one copy of its message in the first interval, two in the second, and so on.
     GrowingGossip,
@@ -234,7 +235,8 @@ fn recovery_check_does_not_change_history_or_results() {
 fn replica_that_refuses_reads_is_reported_as_stuck() {
     let first_node_only_run =
         g_set_cluster(Replication::OnlyFirstNodeServesReads).run(g_set_load());
-    // The check gives up after about 60 s. The text matches only the first digit of that number.
+    // The check gives up after about 60 s. The exact duration varies, so the expected text includes only the first
+    // digit, 6.
     let evidence = "n1 and n2 refused every read for 6";
     assert_status(&first_node_only_run, RecoveryStatus::Stuck, evidence);
 
@@ -312,7 +314,7 @@ enum ServingPolicy {
     SlowLeader,
     /// Each key belongs to n1 or n2. A node serves only the requests for its own keys.
     Shards,
-    /// All nodes refuse requests from 2 s after their start until the given time.
+    /// Each node refuses requests while its uptime is between 2 s and the given duration.
     RefusesUntil(Duration),
     /// n2 refuses all requests after 8 s of uptime.
     LosesOneNode,
@@ -441,7 +443,8 @@ fn recovery_status_depends_on_how_long_nodes_refuse_requests() {
     let run = |end| kv_cluster(1, ServingPolicy::RefusesUntil(secs(end))).run(kv_load(5));
     assert_status(&run(8), RecoveryStatus::Recovered, "");
     assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
-    // The check gives up after about 60 s. The text matches only the first digit of that number.
+    // The check gives up after about 60 s. The exact duration varies, so the expected text includes only the first
+    // digit, 6.
     let evidence = "n0, n1 and n2 refused every read for 6";
     assert_status(&run(1000), RecoveryStatus::Stuck, evidence);
 }
@@ -455,6 +458,7 @@ fn single_failed_node_is_reported_as_stuck() {
 
 #[test]
 fn cluster_that_refuses_most_requests_is_reported_as_stuck() {
+    // A 20 s run is long enough to show the problem by itself. After a 5 s run, the check has to send its own requests.
     for (seconds, evidence) in [(20, "of a run without faults"), (5, "one at a time")] {
         let run = kv_cluster(1, ServingPolicy::OneInTwenty).run(kv_load(seconds));
         assert!(recovery_warning_kinds(&run).contains(&WarningKind::RefusedRequests));

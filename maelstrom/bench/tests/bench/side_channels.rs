@@ -95,7 +95,7 @@ enum Access {
     Forwarding,
 }
 
-/// A node that answers requests from a `Database`.
+/// A node that uses a `Database` to answer requests.
 struct Frontend {
     workload: String,
     access: Access,
@@ -124,13 +124,13 @@ impl Node for Frontend {
     }
 }
 
-/// Removes a field from a message body before the body is forwarded. The runtime then sets that field itself.
+/// Removes a field from a message body before the body is forwarded. The runtime will set a new value for that field.
 fn without_field(mut body: Value, field: &str) -> Value {
     body.as_object_mut().unwrap().remove(field);
     body
 }
 
-/// Returns the description of the first side channel in a run, or `None` if there is no such warning.
+/// Returns the first example in a run's `side-channel` warning, or `None` if the run has no such warning.
 fn side_channel_warning(run: &Run) -> Option<String> {
     let warnings = run.warnings();
     let warning = warnings

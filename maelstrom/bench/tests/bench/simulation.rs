@@ -116,8 +116,8 @@ fn same_seed_gives_same_messages() {
     assert!(first_run.kills() > 0 && first_run.pauses() > 0);
 }
 
-/// Nodes report their states with `cx.show`. A state normally has exactly the same timestamp as the arrival of the
-/// message that caused it.
+/// Nodes report their states with `cx.show`. A node normally reports a new state at the very instant that it receives
+/// the message that changed the state.
 #[test]
 fn watching_states_records_them_without_changing_the_run() {
     let watched_run = add_faults_and_run(Simulation::new(7).watch_states());
@@ -130,7 +130,7 @@ fn watching_states_records_them_without_changing_the_run() {
     assert_eq!(states, watched_run.states());
     let messages = std::fs::read(results_path.with_file_name("messages.jsonl")).unwrap();
     let messages = MessageTable::read(&messages[..]).unwrap();
-    // The state `{"last":7}` matches if its node received a body containing `"message":7` at the same time.
+    // For example, the state `{"last":7}` matches if the node received `"message":7` at the same instant.
     let matches_message_time = |NodeState { at_us, node, state }: &&NodeState| {
         let expected_body = state.replace("last", "message");
         messages.rows.iter().any(|row| {
@@ -141,7 +141,7 @@ fn watching_states_records_them_without_changing_the_run() {
                     .contains(expected_body.trim_matches(['{', '}']))
         })
     };
-    // Require only 80% to match, because a paused node reports its state only after it resumes.
+    // Some states do not match, because a paused node reports its state only after it resumes. Require 80% to match.
     let matching_count = states.iter().filter(matches_message_time).count();
     assert!(
         matching_count * 10 > states.len() * 8,
@@ -291,7 +291,8 @@ fn scripted_partition_heals_when_its_guard_is_dropped() {
             })
             .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(6)));
         let dropped_count = run.net().dropped;
-        // The run has about 150 broadcasts. The partition lasts for 2 s of the 6 s, so it drops about 50 messages.
+        // About half of the 300 requests are broadcasts. The partition lasts for 2 s of the 6 s, so it drops about 50
+        // messages.
         assert!(
             (20..90).contains(&dropped_count),
             "{dropped_count} messages were dropped"
@@ -300,7 +301,6 @@ fn scripted_partition_heals_when_its_guard_is_dropped() {
     });
 }
 
-/// If two faults of the same kind overlap, ending one must leave the other active.
 #[test]
 fn ending_one_of_two_overlapping_faults_leaves_the_other_active() {
     let run = Simulation::new(1)
@@ -310,8 +310,8 @@ fn ending_one_of_two_overlapping_faults_leaves_the_other_active() {
         .record_all_messages()
         .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(8)));
     let lost_count = run.net().lost;
-    // There are about 25 broadcasts per second, and each sends one message between the nodes. All of these messages are
-    // lost during the last 7 s of the run, so expect about 175.
+    // Half of the 50 requests per second are broadcasts, and each broadcast sends one message between the nodes. All of
+    // these messages are lost during the last 7 s of the run, so expect about 175 losses.
     assert!(
         (120..220).contains(&lost_count),
         "{lost_count} messages were lost"

@@ -56,10 +56,11 @@ fn run_schedule(schedule: &str) -> Run {
         .run(Load::of(workload::Broadcast).rate(0.0).time_limit(secs(60)))
 }
 
-/// Returns the time, the function and the value of every successful operation, excluding the final reads.
+/// Returns the time, the name and the value of every successful operation. Excludes the *final reads*, which the
+/// workload performs at the end of a run.
 fn completions(run: &Run) -> Vec<String> {
     let ok_operations = run.history().clients().filter(|op| op.kind == Kind::Ok);
-    // Only final reads have an extra field, `:final?`.
+    // A final read has the extra field `:final?`. Other operations have no extra fields.
     let ok_operations = ok_operations.filter(|op| op.extra.is_empty());
     ok_operations
         .map(|op| format!("{:?} {} {}", op.time, op.f, op.value))
@@ -82,7 +83,8 @@ fn manual_requests_are_checked_as_operations() {
     run.assert_valid();
     let history = run.history();
     let last_entry = history.iter().next_back().expect("there are final reads");
-    // The `stop` command ends the main phase at 4 s instead of 60 s. A recovery period and the final reads follow.
+    // The `stop` command ends the run's main phase at 4 s instead of 60 s. The recovery period and the final reads then
+    // take less than 12 s.
     assert!(last_entry.time < secs(16), "the main phase ended at 4 s");
     let mut processes: Vec<Process> = history.clients().map(|op| op.process).collect();
     processes.sort_unstable();
@@ -158,13 +160,14 @@ fn commands_that_are_due_after_the_run_cause_a_warning() {
     let warnings = |schedule: String| {
         let run = run_schedule(&schedule);
         let warnings = run.warnings().iter();
-        // `first` is the text of the warning's first occurrence.
+        // A warning can occur several times. `warning.first` is the text of its first occurrence.
         let warnings = warnings.map(|warning| (warning.count, warning.first.clone()));
         warnings.collect::<Vec<_>>()
     };
     assert_eq!(warnings(heal_command(59) + stop_command), []);
     let late_warnings =
         warnings(heal_command(59) + &heal_command(61) + &heal_command(70) + stop_command);
+    // The warning counts the two `heal` commands that are due after the time limit of 60 s.
     let [(2, text)] = &late_warnings[..] else {
         panic!("{late_warnings:?}");
     };
@@ -194,7 +197,7 @@ fn manual_faults_last_until_explicitly_ended() {
     let run = run_schedule(&schedule.join("\n"));
     // Three of the four broadcasts complete. The broadcast at 6 s was refused, because n2 was down.
     assert_eq!(completions(&run).len(), 3, "{:?}", completions(&run));
-    // In the final reads, client process `n` reads from node `n`.
+    // In the final reads, client process 0 reads from n0, process 1 reads from n1, and so on.
     let last_read = |node: u64| {
         let mut reads = run.history().clients().rev();
         let read = reads.find(|op| op.kind == Kind::Ok && op.process == Process::Client(node));

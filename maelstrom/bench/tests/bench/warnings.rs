@@ -51,8 +51,8 @@ enum Request {
     },
 }
 
-/// A node that stores a last-writer-wins map. The map holds registers in the transaction workload, and committed
-/// offsets in the Kafka workload.
+/// A node that stores a last-writer-wins map. In the transaction workload, the map holds the registers. In the Kafka
+/// workload, it holds the committed offsets.
 struct Replica {
     flaw: Flaw,
     values: RefCell<BTreeMap<String, VersionedValue>>,
@@ -173,7 +173,7 @@ fn cluster(flaw: Flaw) -> Simulation {
     })
 }
 
-/// Runs the transaction workload. A partition isolates one node after 1 s, and lasts until the end of the run.
+/// Runs the transaction workload. After 1 s, a partition isolates one node. The run ends before the partition heals.
 fn run_transactions(simulation: Simulation) -> Run {
     let load = Load::of(workload::TxnRwRegister).consistency_model("read-committed");
     simulation

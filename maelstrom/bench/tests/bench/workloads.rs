@@ -180,7 +180,8 @@ fn kafka_polls_every_message_and_accepts_correct_logs() {
         let run = run_single_node(load, seed, make_handler);
         assert_ok_except(&run, &["crash"]);
         run.assert_valid();
-        // The final phase ends as soon as every client has polled every message.
+        // The final phase starts after 20 s (a 10 s main phase and 10 s for recovery). It should end within a second,
+        // as soon as every client has polled every message.
         let last_entry = run.history().iter().last().expect("operations");
         assert_eq!((last_entry.f.as_ref(), last_entry.kind), ("poll", Kind::Ok));
         assert!(last_entry.time < secs(21), "{last_entry:?}");
@@ -225,7 +226,7 @@ fn lin_kv_accepts_nodes_that_forward_to_the_service() {
                 "{error}"
             );
         }
-        // Each operation needs two messages: a request to `lin-kv` and its reply.
+        // Each operation needs two server messages: the node's request to `lin-kv`, and the service's reply.
         assert!((1.8..2.2).contains(&run.messages_per_op()));
     });
 }

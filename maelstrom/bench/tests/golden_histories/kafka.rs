@@ -1,6 +1,6 @@
 //! Tests the kafka checker on recorded histories, and compares its results with Maelstrom's.
 //!
-//! Eddy must report the same results under `:workload` as Maelstrom, with three exceptions:
+//! The `:workload` section of Eddy's results must equal that of Maelstrom's results, with three exceptions:
 //!
 //! - If an anomaly has many examples, the two checkers may list different examples.
 //! - The order of the examples may differ.
@@ -60,8 +60,8 @@ fn kafka_results_match_maelstrom() {
     }
 }
 
-/// Asserts that both checkers counted the same number of errors of one kind. The list of examples (`errs`) may be
-/// truncated. If it is complete, also asserts that the examples are equal.
+/// Asserts that both checkers counted the same number of errors of one kind. Also compares the examples (`errs`),
+/// provided that their list was not truncated.
 fn assert_same_errors(actual: &Value, expected: &Value, context: &str) {
     let count = |entry: &Value| entry.get("count").and_then(Value::as_int).unwrap();
     assert_eq!(count(actual), count(expected), "{context}");

@@ -51,7 +51,8 @@ fn per_key_verdicts_match_maelstrom() {
 fn first_non_linearizable_operation_matches_maelstrom() {
     for run in recordings_of("lin-kv") {
         let eddy_results = linearizable::check(&run.history).to_edn();
-        // Lists each key with its first non-linearizable operation and the last `ok` operation before that one.
+        // Returns a triple for each key: the key, its first non-linearizable operation, and the preceding `ok`
+        // operation.
         let first_failures =
             |checker_results: &Value| -> Vec<(Value, Option<Value>, Option<Value>)> {
                 let results = checker_results

@@ -1,7 +1,7 @@
 //! Tests that Eddy's verdicts and metrics match Maelstrom's on histories that Maelstrom recorded.
 //!
 //! Each directory in `tests/golden` holds one run: its history, its options, and Maelstrom's results. When a result
-//! differs, the test prints the run's directory, the key that differs, and both values.
+//! differs, the test prints the run's directory, the name of the result, and both values.
 
 mod kafka;
 mod lin_kv;

@@ -1,4 +1,6 @@
-//! Tests that Eddy's verdicts on recorded transaction histories match Maelstrom's.
+//! Tests that Eddy and Maelstrom reach the same verdicts on recorded transaction histories.
+//!
+//! For each type of anomaly, the results list its occurrences, which are called *examples*.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,9 +37,9 @@ fn verdict(map: &Value) -> Verdict {
     }
 }
 
-/// Returns the class of a cycle anomaly, or `None` for other anomalies. A *class* is a pair of a shape and an ordering.
-/// The shape is the kind of cycle, such as `G1c`. The ordering is the extra order that the cycle relies on: `process`,
-/// `realtime`, or an empty string for none.
+/// Returns the class of a cycle anomaly, or `None` for other anomalies. A *class* is a `(shape, ordering)` pair. For
+/// example, `G1c-realtime` has the shape `G1c` and the ordering `realtime`. The ordering is `process` if the cycle
+/// needs process-order edges, `realtime` if it needs real-time edges, and empty otherwise.
 fn cycle_class(anomaly: &str) -> Option<(&str, &str)> {
     let (shape, order) = match anomaly.rsplit_once('-') {
         Some((shape, order @ ("process" | "realtime"))) => (shape, order),
@@ -59,7 +61,7 @@ fn cycle_class(anomaly: &str) -> Option<(&str, &str)> {
 /// * The ordering of `class` is no stronger than the ordering of `other`. From weakest to strongest, the orderings are
 ///   none, `process` and `realtime`.
 fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
-    // In both lists, each shape is a special case of the shapes after it.
+    // In each of these two lists, a shape is a special case of all the shapes after it.
     let dependency_shapes = ["G0", "G1c"];
     let anti_dependency_shapes = ["G-single-item", "G-nonadjacent-item", "G2-item"];
     let rank = |shapes: &[&str], shape: &str| {
@@ -177,9 +179,10 @@ impl CheckedRun {
         }
     }
 
-    /// Asserts that the cycle anomalies match. For each cycle anomaly that Maelstrom found, Eddy must find the same
-    /// anomaly or one that implies it. Each cycle anomaly that Eddy finds must also appear in Maelstrom's results. The
-    /// number of cycles per anomaly must match too, except in `RUNS_WITH_DIFFERENT_CYCLE_COUNTS`.
+    /// Asserts that the cycle anomalies match. If Maelstrom found a cycle anomaly, Eddy must find either the same
+    /// anomaly or a more specific one (see `implies`). Each cycle anomaly that Eddy finds must also appear in
+    /// Maelstrom's results. The number of cycles per anomaly must match too, except in
+    /// `RUNS_WITH_DIFFERENT_CYCLE_COUNTS`.
     fn compare_cycles(&self) {
         let actual = self.analysis.anomaly_types();
         let expected = self.expected_anomalies();
@@ -216,9 +219,9 @@ impl CheckedRun {
     }
 }
 
-/// The runs in which Maelstrom's search for cycles timed out, or in which Maelstrom assigned some cycles to a different
-/// class than Eddy does. A cycle fits several classes if one of its edges is both a write dependency and an
-/// anti-dependency.
+/// The runs for which Eddy and Maelstrom report different numbers of cycles. Either Maelstrom's search for cycles timed
+/// out, or the two checkers put some cycles in different classes. A cycle can fit several classes if one of its edges
+/// is both a write dependency and an anti-dependency.
 const RUNS_WITH_DIFFERENT_CYCLE_COUNTS: [&str; 3] = [
     "list-append-noisolation-strict",
     "list-append-stale-strict",
@@ -238,15 +241,15 @@ fn reported_anomalies(results: &Value) -> BTreeMap<String, Value> {
         .collect()
 }
 
-/// Returns whether an example of an `internal` anomaly shows a transaction that read `nil` for a key and later read a
-/// value for the same key.
+/// Returns whether the transaction in `example` read `nil` for a key, and later read a value for the same key. The
+/// example must belong to an `internal` anomaly.
 fn is_read_after_nil(example: &Value) -> bool {
     let expected = example.get("expected");
     expected.is_some_and(|expected| expected.is_nil() || expected.as_seq() == Some(&[]))
 }
 
-/// Removes the arbitrary parts of an example: the order of its transactions and, for `incompatible-order`, the pair of
-/// lists that was chosen for display.
+/// Removes the parts of an example that a checker chooses arbitrarily. One such part is the order of the transactions.
+/// Another is the pair of conflicting lists that an `incompatible-order` example shows.
 fn normalize_example(anomaly: &str, example: &Value) -> Value {
     let Value::Map(entries) = example else {
         return example.clone();

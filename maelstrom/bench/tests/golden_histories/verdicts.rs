@@ -12,7 +12,7 @@ use eddy_bench::history::History;
 use crate::{Recording, recordings, recordings_of};
 
 /// A function that compares the `:workload` sections of two results. Its arguments are the run, Maelstrom's section,
-/// Eddy's section, and a list to which it appends any differences.
+/// Eddy's section, and an output list for the differences.
 type Comparator = fn(&Recording, &Value, &Value, &mut Vec<String>);
 
 /// The workloads whose `:workload` results are compared in this module, each with its comparison function.
@@ -165,8 +165,9 @@ fn compare_echoes(
     );
 }
 
-/// Compares exactly, with two exceptions. First, if Maelstrom's checker crashed, the comparison ignores the error text
-/// and Eddy's extra `VALID_IN_EDDY` key. Second, a `:range` bound of `1` counts as equal to `1.0`.
+/// Compares exactly, with two exceptions. First, Maelstrom's checker crashes on some histories. The comparison then
+/// ignores the error text, and also the key `VALID_IN_EDDY`, under which Eddy adds its own verdict. Second, a `:range`
+/// bound of `1` counts as equal to `1.0`.
 fn compare_unique_ids(
     run: &Recording,
     expected: &Value,

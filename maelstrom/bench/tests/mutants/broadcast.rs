@@ -1,9 +1,9 @@
 //! Mutants for the broadcast workload. A mutant is a node implementation with one deliberate flaw, and the checker must
 //! reject it.
 //!
-//! One mutant is the first solution from the broadcast lesson, which sends each value only once. The other mutants are
-//! based on a correct protocol. In that protocol, the nodes form a star: the first node is the hub, and the other nodes
-//! are its leaves. A node resends a value to a neighbor once per second until the neighbor acknowledges the value. Each
+//! One mutant is the broadcast lesson's first solution, which sends each value only once. The other mutants are based
+//! on a correct protocol. In that protocol, the nodes form a star: the first node is the hub, and the other nodes are
+//! its leaves. A node resends a value to a neighbor once per second until the neighbor acknowledges the value. Each
 //! flaw breaks one part of the protocol.
 
 use std::cell::RefCell;
@@ -222,7 +222,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     )
 }
 
-/// Runs the first solution from the broadcast lesson, which floods each value without retries.
+/// Runs the broadcast lesson's first solution, which floods each value without retries.
 fn run_flood(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,

@@ -1,10 +1,10 @@
-//! Runs each mutant (a node with a deliberate flaw) with many seeds, and counts the runs that the checker rejects. If
-//! the checker does not reject a run, the test records the reason. `make mutants` prints the results as a Markdown
-//! table with one row per mutant.
+//! Runs each mutant (a node with a deliberate flaw) with many seeds, and counts the runs that the checker rejects. For
+//! each remaining run, the test records why it was not rejected. `make mutants` prints the results as a Markdown table
+//! with one row per mutant.
 //!
-//! A flaw does not cause an anomaly in every run. For example, a node that loses data on restart may never be killed.
-//! The checker is right to accept such a run, because the clients saw nothing wrong. Where possible, [`cross_check`]
-//! independently confirms that the clients of an accepted run saw no anomaly.
+//! A flaw does not cause an anomaly in every run. For example, a node that loses its data on restart behaves correctly
+//! in a run without kills. The checker is right to accept such a run. Where possible, [`cross_check`] independently
+//! confirms that the clients of an accepted run saw no anomaly.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -26,7 +26,7 @@ const LOCK_NOT_POISONED: &str = "no thread panics while holding the lock";
 #[derive(Default)]
 struct Tally {
     rejected_count: u64,
-    /// The number of runs that were accepted or undecided, keyed by the reason. False negatives are not included.
+    /// The number of accepted or undecided runs, keyed by why they were not rejected. False negatives are not included.
     other_outcomes: BTreeMap<&'static str, u64>,
     /// The seeds of runs that were accepted although their clients saw something wrong.
     false_negatives: Vec<u64>,

@@ -23,8 +23,8 @@ pub enum FaultProfile {
     Partitions,
     /// One node at a time is partitioned from all the others.
     IsolatedNode,
-    /// One node at a time is killed. The network has no latency, so a kill loses none of the messages that the node has
-    /// already sent.
+    /// One node at a time is killed. The network has no latency, so every message that the node has sent arrives before
+    /// the kill.
     Kills,
     /// The first node is killed once and restarts after 1 ms. More kills would hide anomalies, because each kill
     /// interrupts requests. The checker must assume that an interrupted request can take effect at any later time, so a

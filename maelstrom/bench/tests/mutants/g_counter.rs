@@ -1,8 +1,8 @@
 //! Mutants for the g-counter workload. A *mutant* is a solution with one deliberate flaw, and the checker must reject
 //! it.
 //!
-//! Most counters here implement the `Step` trait, the interface of the solutions in the g-counter lesson. `StepNode`
-//! turns such a counter into a node.
+//! The g-counter lesson presents a series of solutions, called *steps*, which implement the `Step` trait. Most counters
+//! here implement that trait too. `StepNode` turns such a counter into a node.
 
 use std::cell::Cell;
 
@@ -17,6 +17,7 @@ use tokio::time::sleep;
 use crate::fault_profile::FaultProfile;
 use crate::suite::{Mutant, MutantSuite};
 
+/// Each `flaw` completes the phrase "nodes that ...".
 pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::GCounter,
     run::<Correct>,

@@ -17,7 +17,7 @@ use crate::suite::{Mutant, MutantSuite};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A node sends an element only when a client adds it, and never gossips in the background.
+    /// A node sends an element to its peers when a client adds it, but never gossips in the background.
     SendsOnce,
     /// A node keeps the larger of two sets instead of their union.
     KeepsLargerSet,
@@ -26,10 +26,11 @@ enum Flaw {
     /// A node acknowledges an element to the client before it sends the element to its peers. If the node is killed in
     /// between, the element is lost.
     AcknowledgesEarly,
-    /// A node acknowledges one element in ten without storing it.
+    /// A node acknowledges every element, but discards one in ten.
     DropsOneInTen,
 }
 
+/// The mutants to test. Each `flaw` string completes the phrase "nodes that ...".
 pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::GSet,
     |profile, seed| run(Flaw::None, profile, seed),

@@ -1,5 +1,6 @@
-//! Snapshot tests for Eddy's diagnoses of mutants. A *mutant* is a node with one deliberate flaw, and a *headline* is
-//! the one-line summary of a diagnosis. For each mutant, a file in `headlines/` states the flaw and then the headline.
+//! Snapshot tests for Eddy's diagnoses of mutants. A *mutant* is a node program with one deliberate flaw. A *diagnosis*
+//! explains how an anomaly came about, and its *headline* is a one-line summary. For each mutant, a file in
+//! `headlines/` states the flaw and then the headline.
 //!
 //! After changing how Eddy diagnoses anomalies, run these tests with `UPDATE_EXPECT=1`. Then check that each changed
 //! headline still fits its mutant's flaw. A headline may omit the cause, but it must not state a wrong cause.
@@ -13,8 +14,8 @@ use crate::suite::MutantSuite;
 fn assert_headlines_match(suite: &MutantSuite) {
     let mut text = String::new();
     for (mutant, seed_count) in suite.mutants.iter().zip(suite.seeds_needed()) {
-        // The suite tries seeds 0, 1, 2 and so on until one exposes the flaw, so that seed is `seed_count - 1`.
-        let seed = Seed(seed_count.as_ref().expect("the mutant is rejected") - 1);
+        // The suite tries seeds 0, 1, 2 and so on, and stops at the first seed that exposes the flaw. Use that seed.
+        let seed = Seed(seed_count.as_ref().expect("some seed exposes the flaw") - 1);
         let diagnosis = explain(|| (mutant.run)(mutant.profile, seed));
         let replay_summary = diagnosis
             .as_ref()

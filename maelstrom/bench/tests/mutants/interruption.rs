@@ -12,11 +12,12 @@ use crate::table::ALL_SUITES;
 /// The number of prefixes that are checked for each history.
 const PREFIX_COUNT: usize = 6;
 
-/// How many fault profiles are tested for each workload. A *fault profile* is a combination of latency and faults.
+/// The number of runs that are tested for each workload. Each run uses a different *fault profile*, which is a
+/// combination of latency and faults.
 const PROFILE_COUNT: usize = 2;
 
-/// Truncates a run's history at evenly spaced points. Checks each prefix as an interrupted run, and asserts that the
-/// verdict is `Unknown`.
+/// Truncates a run's history at evenly spaced points. Treats each prefix as the history of an interrupted run, and
+/// asserts that its verdict is `Unknown`.
 fn assert_prefix_verdicts_are_unknown(suite: &MutantSuite, run: &Run) {
     let full_history = run.history();
     for prefix_number in 1..=PREFIX_COUNT {
@@ -44,8 +45,8 @@ fn assert_prefix_verdicts_are_unknown(suite: &MutantSuite, run: &Run) {
 #[test]
 fn interrupted_correct_run_has_unknown_verdict() {
     thread::scope(|scope| {
-        // Each suite has a correct node for one workload, and buggy versions of it (mutants). Only the correct node
-        // runs here.
+        // Each suite covers one workload. It has a correct version of a node and several buggy versions (mutants). This
+        // test runs only the correct version.
         for suite in ALL_SUITES {
             scope.spawn(|| {
                 let runs = suite.runs_of_correct_version().take(PROFILE_COUNT);

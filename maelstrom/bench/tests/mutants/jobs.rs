@@ -22,7 +22,7 @@ use crate::suite::{Mutant, MutantSuite};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A node acknowledges every eighth job without running it.
+    /// For every eighth job, a node reports success without running the job.
     AcknowledgesWithoutRunning,
     /// A node forwards a job, but tells the client that it ran the job itself.
     ReportsItselfAsWorker,
@@ -90,8 +90,8 @@ pub static SUITE: MutantSuite = MutantSuite::new(
 /// How long the mutants `RerunsOnTimeout` and `RefusesOnTimeout` wait for the reply to a forwarded job.
 const REPLY_TIMEOUT: Duration = ms(40);
 
-/// A request to a node. `Job` comes from a client, and `Work` is a job that another node has forwarded. `units` is the
-/// size of a job.
+/// A request to a node. A client submits a job with `Job`, and a node forwards a job with `Work`. In both requests,
+/// `units` is the size of the job. `Executed` asks for the jobs that the node has run.
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {

@@ -1,9 +1,8 @@
-//! A leader election protocol, and mutants of it that make typical mistakes.
+//! A correct leader election protocol and its *mutants*. Each mutant is a variant with one typical mistake.
 //!
-//! Each mutant adds one flaw to the same small protocol. About every 400 ms, a node that knows of no leader asks all
-//! nodes for their votes. A leader does the same in order to renew its lease. After voting, a node refuses other
-//! candidates for 2 s. The leader's lease lasts only 1 s, so it expires before another node can be elected. Each node
-//! stores its term on disk.
+//! The protocol works as follows. About every 400 ms, a node that knows of no leader asks all nodes for their votes. A
+//! leader also asks for votes, in order to renew its lease. After voting, a node refuses other candidates for 2 s. The
+//! leader's lease lasts only 1 s, so it expires before another node can be elected. Each node stores its term on disk.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
@@ -23,9 +22,9 @@ use crate::suite::{Mutant, MutantSuite};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A node votes for every candidate in a term, instead of for only one candidate.
+    /// A node votes for every candidate that asks, instead of for only one candidate per term.
     VotesTwice,
-    /// A node reports the wrong number as its term: the number of leaders that it has seen since it last started.
+    /// Instead of its term, a node reports the number of leaders that it has seen since it last started.
     TermResetsOnRestart,
     /// A leader keeps leading after its lease has expired. It steps down only when it sees a higher term.
     NeverStepsDown,
@@ -72,8 +71,8 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// The duration of a leader's lease. The lease is measured from the time at which the leader sent its last successful
-/// vote request.
+/// The duration of a leader's lease. The lease starts when a vote request is sent, provided that a majority grants the
+/// request.
 const LEASE_DURATION: Duration = secs(1);
 
 /// How long a node refuses to vote for a different candidate after it has voted.
@@ -96,7 +95,7 @@ enum Request {
     },
 }
 
-/// The simulated disks. Each node ID maps to the node's latest term and the candidate that it voted for in that term.
+/// The simulated disks, keyed by node ID. Each disk holds the node's latest term and its vote in that term.
 type Disks = Rc<RefCell<BTreeMap<String, (u64, String)>>>;
 
 struct Election {
@@ -108,7 +107,8 @@ struct Election {
 struct State {
     term: u64,
     voted_for: String,
-    /// Until this time, the node neither votes for another node nor requests votes.
+    /// Until this time, the node is bound by its last vote. It neither votes for a different candidate nor becomes a
+    /// candidate itself.
     promised_until: Instant,
     /// The leader of `term`, or `None` if this node knows of no such leader.
     leader: Option<String>,
@@ -116,8 +116,8 @@ struct State {
     leaders_seen: u64,
     /// The term in which this node last requested votes, and the time of that request.
     last_request: (u64, Instant),
-    /// The number of times that this node has requested votes. A vote echoes this number, so that the node can ignore
-    /// votes for earlier requests.
+    /// The number of times that this node has requested votes. Each request carries this number and each vote echoes
+    /// it, so that the node can ignore votes that answer an earlier request.
     round: u64,
     votes: BTreeSet<String>,
     lease_end: Instant,

@@ -1,8 +1,10 @@
 //! Tests that the lin-kv checker rejects broken key-value stores, called *mutants*.
 //!
-//! Each mutant adds one bug to the same small store. The first node is the primary: it holds the registers, and the
-//! other nodes forward requests to it. The bug-free store must pass under the faults that each mutant is tested with.
-//! This shows that a mutant is rejected because of its bug, not because of the faults.
+//! Each mutant adds one bug to the same small store. The store's first node is the primary: it holds the registers, and
+//! the other nodes forward requests to it.
+//!
+//! Each mutant runs under a set of faults (a `FaultProfile`). The bug-free store must pass under the same faults. This
+//! shows that a mutant is rejected because of its bug, not because of the faults.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -24,7 +26,7 @@ enum Bug {
     None,
     /// Every node serves reads from its own stale replica.
     StaleRead,
-    /// A node that cannot reach the primary takes over without a majority.
+    /// A node that cannot reach the primary executes the request itself, without consulting a majority.
     SplitBrain,
     /// Compare-and-set is not atomic: it sleeps between the comparison and the write.
     LostUpdate,

@@ -25,7 +25,8 @@ fn successful_operations<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = &
     operations.filter(move |op| op.kind == Kind::Ok && op.f == f)
 }
 
-/// Returns the final reads, or `None` if some node has no successful final read.
+/// Returns the *final reads*, which the clients perform at the end of the run. Returns `None` if some node has no
+/// successful final read.
 fn final_reads(run: &Run) -> Option<Vec<&Operation>> {
     let reads: Vec<_> = successful_operations(run, "read")
         .filter(|op| op.is_final())

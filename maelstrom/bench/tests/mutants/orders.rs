@@ -49,8 +49,8 @@ macro_rules! mutant {
     };
 }
 
-/// The correct shop and its mutants. Each description completes the phrase "nodes that ...", and is followed by the
-/// anomaly that the checker must report.
+/// The correct shop and its mutants. Each entry has the form `Flaw: "description" => "expected anomaly"`. The
+/// description completes the phrase "nodes that ...".
 pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Orders,
     |profile, seed| run(Flaw::None, profile, seed),
@@ -88,6 +88,7 @@ enum Request {
     },
     Order {
         order: String,
+        /// The order lines, as `(product, quantity)` pairs.
         lines: Vec<(String, i64)>,
     },
     Pay {
@@ -112,7 +113,7 @@ struct Order {
     payments: Vec<String>,
 }
 
-/// The number of orders and the number of units sold, per product.
+/// Maps each product to `(number of orders, units sold)`.
 type Statistics = BTreeMap<String, (u64, i64)>;
 
 #[derive(Clone, Default)]
@@ -160,7 +161,7 @@ struct ShopNode {
     flaw: Flaw,
     shop: RefCell<Shop>,
     stale_copy: RefCell<Shop>,
-    /// Statistics for only those orders that this node forwarded to n0.
+    /// Statistics that count only the orders that this node forwarded to n0.
     local_statistics: RefCell<Statistics>,
     /// The number of times that `should_inject` has been called.
     injection_check_count: Cell<u64>,

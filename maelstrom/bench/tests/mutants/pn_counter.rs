@@ -1,11 +1,14 @@
 //! Tests that the checker of the `pn-counter` workload catches typical mistakes in a PN-counter CRDT.
 //!
-//! In the correct counter, each node keeps a *total*, the sum of the deltas that its own clients have added. It gossips
-//! that total with a sequence number, and its peers keep the total with the highest sequence number.
+//! In the correct counter, each node keeps a *total*, the sum of the deltas that its own clients have added. The node
+//! tags its total with a sequence number, and gossips both to its peers. For each node, a peer keeps the total that has
+//! the highest sequence number.
 //!
 //! A *mutant* is a counter with one deliberate flaw. Most mutants differ from the correct counter in one line. The
-//! exception comes from the tutorial in `challenges/pn-counter`. It is a naive solution that sends each delta only
-//! once.
+//! remaining mutant is a naive solution that sends each delta only once. It comes from the lesson in
+//! `challenges/pn-counter`.
+//!
+//! An *incarnation* is one lifetime of a node, from startup to the next crash.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -31,8 +34,8 @@ enum Flaw {
     AddsTotals,
     /// A node keeps the total that arrived last. This is wrong because messages can arrive out of order.
     KeepsLastReceived,
-    /// A restarted node publishes its total under the same name as before the restart. This is wrong because its total
-    /// and its sequence number start again from zero.
+    /// A node publishes its total under the same name in every incarnation, instead of choosing a new name after a
+    /// restart. This is wrong because a restart resets the total and the sequence number to zero.
     ReusesIncarnationName,
 }
 
@@ -73,8 +76,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// Maps the name of each incarnation to its sequence number and its total. An *incarnation* is one lifetime of a node,
-/// from a start to the next crash.
+/// Maps the name of each incarnation to `(sequence number, total)`.
 type Totals = BTreeMap<String, (u64, i64)>;
 
 struct PnCounter {

@@ -1,11 +1,11 @@
-//! Tests that shrinking preserves the cause of a failure. Shrinking reduces a failing run of a mutant (a deliberately
-//! broken node) to a smaller run that still fails.
+//! Tests that shrinking preserves the cause of a failure. Shrinking reduces a failing run to a smaller run that still
+//! fails. The failing runs come from *mutants*, which are deliberately broken nodes.
 
 use crate::fault_profile::FaultProfile;
 use crate::suite::MutantSuite;
 use crate::{broadcast, g_set};
 
-/// Picks the first mutant whose flaw is exposed by partitions, and shrinks a failing run of that mutant. Asserts that a
+/// Picks the first mutant that fails under partitions, and shrinks a failing run of that mutant. Asserts that a
 /// partition still drops messages in the shrunk run.
 fn assert_partition_is_kept(suite: &MutantSuite) {
     let mut mutants = suite.mutants.iter();

@@ -1,4 +1,5 @@
-//! Defines mutants (deliberately broken nodes) and the assertions that the mutant tests of all workloads share.
+//! Defines *mutants*, which are deliberately broken nodes, and the assertions about them. The mutant tests of all
+//! workloads use this module.
 //!
 //! Every mutant has a *correct version*: the same implementation without the flaw. The correct version must pass under
 //! the same faults and seeds. This shows that the checker rejects the mutant because of its flaw, and not because of
@@ -22,8 +23,8 @@ use crate::fault_profile::FaultProfile;
 /// The maximum number of seeds to try per mutant. At least one of these seeds must expose the mutant's flaw.
 const MAX_SEEDS: u64 = 20;
 
-/// The work that may be spent on shrinking a failing run, as a multiple of the cost of that run. *Shrinking* searches
-/// for a smaller run that still fails.
+/// *Shrinking* a failing run means searching for a smaller run that still fails. The search may cost at most this many
+/// times as much as the original run.
 const SHRINK_BUDGET: u64 = 20;
 
 /// A function that simulates one node implementation with the given fault profile and seed.
@@ -72,16 +73,16 @@ impl MutantSuite {
             .map(|profile| (self.run_correct_version)(profile, Seed(0)))
     }
 
-    /// Returns the number of seeds that it took to expose each mutant's flaw. A flaw is exposed when the checker
-    /// reports the expected anomaly. If no seed exposes a flaw, that mutant's entry is an error that lists the
+    /// Returns, for each mutant, how many seeds were tried until one exposed the flaw. A flaw is exposed when the
+    /// checker reports the expected anomaly. If no seed exposes a flaw, that mutant's entry is an error that lists the
     /// anomalies found instead. The result is cached.
     pub fn seeds_needed(&self) -> &[Result<u64, String>] {
         self.seeds_needed
             .get_or_init(|| self.mutants.iter().map(Mutant::seeds_needed).collect())
     }
 
-    /// Returns, for each mutant, the number of events in the explanation (`story`) of its smallest failing run. An
-    /// entry is `None` if `smallest_failing_run` returns `None` for that mutant.
+    /// Shrinks each mutant's failing run, and counts the events in the explanation of the failure. The function `story`
+    /// lists those events. An entry is `None` if `smallest_failing_run` returns `None` for that mutant.
     pub fn shrunk_event_counts(&self) -> Vec<Option<usize>> {
         let runs = (0..self.mutants.len()).map(|index| self.smallest_failing_run(index));
         let event_counts = runs.map(|run| {
@@ -95,14 +96,16 @@ impl MutantSuite {
         event_counts.collect()
     }
 
-    /// Shrinks the failing run of the mutant at `index`, and returns the smallest run that still fails. Returns `None`
-    /// if no seed exposes the flaw, or if the failure cannot be shrunk because the workload's own checker accepts the
-    /// run. For example, a run may fail only the general check that some operations succeed.
+    /// Shrinks the failing run of the mutant at `index`, and returns the smallest run that still fails.
+    ///
+    /// Returns `None` if no seed exposes the flaw. Also returns `None` if the workload's own checker accepts the run,
+    /// because shrinking relies on that checker. For example, if no operation succeeds, the `stats` checker may be the
+    /// only one that rejects the run.
     ///
     /// # Panics
     ///
-    /// Panics if the correct version also fails when its run is shrunk in the same way. The shrunk run would then fail
-    /// regardless of the flaw.
+    /// Panics if the correct version also fails the shrunk test. In that case, the failure would not be caused by the
+    /// flaw.
     pub fn smallest_failing_run(&self, index: usize) -> Option<Run> {
         let mutant = &self.mutants[index];
         let seed_count = self.seeds_needed()[index].as_ref().ok()?;
@@ -143,7 +146,7 @@ impl MutantSuite {
         );
     }
 
-    /// Asserts that the correct version passes with each `(fault profile, seed)` pair that any mutant was run with.
+    /// Asserts that the correct version passes under every `(fault profile, seed)` pair that was tried on a mutant.
     pub fn assert_correct_version_accepted(&self) {
         let mut tried_pairs = BTreeSet::new();
         for (mutant, seed_count) in self.mutants.iter().zip(self.seeds_needed()) {

@@ -30,19 +30,19 @@ pub(crate) const ALL_SUITES: [&MutantSuite; 13] = [
     &crate::orders::SUITE,
 ];
 
-/// Returns the rows of the table, one per mutant. For each suite, `last_column` returns the last cell of every mutant's
-/// row.
+/// Returns the rows of the table, one per mutant. A suite holds the mutants of one workload. The closure `last_column`
+/// takes a suite, and returns one cell for each of its mutants.
 fn table_rows(last_column: impl Fn(&'static MutantSuite) -> Vec<String> + Sync) -> String {
     let mut table = String::new();
     let last_cells = std::thread::scope(|scope| {
         let threads = ALL_SUITES.map(|suite| scope.spawn(|| last_column(suite)));
-        threads.map(|thread| thread.join().expect("shrinking does not panic"))
+        threads.map(|thread| thread.join().expect("`last_column` does not panic"))
     });
     for (suite, cells) in ALL_SUITES.iter().zip(last_cells) {
         let workload = suite.workload.name();
         let file_stem = workload.replace('-', "_");
         let mut first_cell = format!("[{workload}]({file_stem}.rs)");
-        // For each mutant, `seeds_needed` gives the number of seeds that it took to expose the mutant's flaw.
+        // `seeds_needed` says how many seeds had to be run before each mutant's flaw was exposed.
         let measurements = suite.seeds_needed().iter().zip(cells);
         for (mutant, (seed_count, last_cell)) in suite.mutants.iter().zip(measurements) {
             let seed_count = seed_count
@@ -67,8 +67,10 @@ fn split_readme() -> [&'static str; 3] {
     let readme = include_str!("README.md");
     let (before, rest) = readme
         .split_once(START_MARKER)
-        .expect("the table has a beginning");
-    let (table, after) = rest.split_once(END_MARKER).expect("the table has an end");
+        .expect("the README has a start marker");
+    let (table, after) = rest
+        .split_once(END_MARKER)
+        .expect("the README has an end marker");
     [before, table, after]
 }
 
@@ -91,8 +93,8 @@ fn readme_lists_every_mutant_with_its_anomaly() {
     );
 }
 
-/// Shrinks a failing run of each mutant to the smallest run that still fails. The table's last column counts the events
-/// in the explanation of that run.
+/// Shrinks (minimizes) a failing run of each mutant. Eddy explains the failure as a list of events, and the table's
+/// last column shows how many events that list has.
 #[test]
 #[ignore = "shrinks a run of each mutant, for half a minute"]
 fn readme_event_counts_are_up_to_date() {

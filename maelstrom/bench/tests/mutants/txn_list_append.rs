@@ -1,8 +1,8 @@
 //! Tests that the txn-list-append checker rejects broken databases, called *mutants*.
 //!
 //! Each mutant adds one bug to the same small database. The first node is the primary: it executes all transactions,
-//! and the other nodes forward their transactions to it. The bug-free database must pass under the faults that each
-//! mutant is tested with.
+//! and the other nodes forward their transactions to it. Each mutant runs under a particular set of faults. As a
+//! control, the bug-free database must pass the checker under the same faults.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -27,10 +27,10 @@ enum Bug {
     WriteSkew,
     /// Transactions read from a snapshot, and the last writer wins.
     LostUpdate,
-    /// A transaction is visible before it commits. Some transactions are then rolled back, and the client gets a
-    /// definite error.
+    /// A transaction's writes are visible before it commits. Some transactions are later rolled back, and the client is
+    /// told that they aborted.
     DirtyRead,
-    /// A transaction's writes are visible between its micro-operations.
+    /// Other transactions can see the writes of a transaction that has executed only some of its micro-operations.
     IntermediateRead,
     /// Every node serves read-only transactions from its own stale replica.
     StaleRead,

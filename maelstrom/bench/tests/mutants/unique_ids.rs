@@ -20,7 +20,7 @@ enum Scheme {
     /// The correct scheme. An ID combines the node's ID, its incarnation and a counter. The *incarnation* is a random
     /// number that the node picks each time it starts.
     NodeIncarnationCount,
-    /// Only the wall clock, in milliseconds.
+    /// The wall-clock time in milliseconds, and nothing else.
     Clock,
     /// The node ID, the wall clock in milliseconds, and a counter that is reset whenever the millisecond changes.
     NodeClockCount,
@@ -197,8 +197,7 @@ fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) ->
 }
 
 fn run_workload(profile: FaultProfile, simulation: Simulation) -> Run {
-    // The run is long because each kill stalls the node's clients. They wait for a 5 s timeout before they send another
-    // request.
+    // The run must be long, because killing a node blocks its clients until their requests time out after 5 s.
     let load = Load::of(workload::UniqueIds)
         .rate(100.0)
         .time_limit(secs(30));

@@ -85,9 +85,9 @@ impl Analysis for AvailabilityAnalysis {
         })
     }
 
-    /// Returns whether the requirement is violated no matter how the run would have continued. That
-    /// is the case only if the requirement is `Total` and an operation has failed. With a
-    /// `Fraction` requirement, later operations could still raise the fraction.
+    /// Returns whether the requirement would stay violated even if the run continued. That is the
+    /// case only if the requirement is `Total` and an operation has failed. With a `Fraction`
+    /// requirement, later operations could still raise the fraction.
     fn proves_anomaly(&self) -> bool {
         self.required == Some(Availability::Total) && self.failed_count > 0
     }

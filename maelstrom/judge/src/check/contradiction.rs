@@ -26,7 +26,8 @@ pub enum Flaw {
     Gap,
     /// Two nodes were leader at the same time.
     TwoLeaders,
-    /// A total, such as a counter's value, differs from the sum of the amounts in the operations.
+    /// A total does not add up. For example, a counter's value differs from the sum of its
+    /// increments.
     Balance,
     /// The anomaly fits none of the other categories.
     #[default]
@@ -67,7 +68,7 @@ impl Contradiction {
         }
     }
 
-    /// Sets the category of the anomaly, and the key and values that the anomaly is about.
+    /// Sets the anomaly's category, the affected key and the affected values.
     pub fn about(self, flaw: Flaw, key: Option<Value>, values: Vec<Value>) -> Contradiction {
         Contradiction {
             flaw,

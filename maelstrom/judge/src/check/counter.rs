@@ -11,10 +11,10 @@ use super::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of disjoint ranges in the set of acceptable values (the values that a final
-/// read may return). If the set needs more ranges, the verdict is unknown. In the worst case, each
-/// uncertain add doubles the number of ranges. That happens if the deltas are so far apart that no
-/// ranges merge.
+/// The *acceptable values* are the values that a final read may return. They are stored as disjoint
+/// ranges, and this constant limits the number of ranges. If more are needed, the verdict is
+/// unknown. In the worst case, no ranges can be merged, and each uncertain add doubles the number
+/// of ranges.
 const MAX_RANGES: usize = 1 << 18;
 
 /// An explanation lists at most this many wrong reads, and at most this many acceptable ranges.
@@ -77,9 +77,9 @@ pub fn check(history: &History) -> CounterAnalysis {
 /// list of inclusive ranges in ascending order, with adjacent ranges merged. Returns `None` if
 /// there are more than [`MAX_RANGES`] ranges.
 ///
-/// Equal deltas are combined into groups of size 1, 2, 4 and so on, plus one group for the
-/// remainder. Subsets of these groups yield the same sums as subsets of the individual deltas, so
-/// *k* equal deltas take only log *k* steps.
+/// For speed, equal deltas are combined into groups of size 1, 2, 4 and so on, plus one group for
+/// the remainder. Each group then acts as one large delta. This yields the same sums, but *k* equal
+/// deltas take only about log *k* steps.
 fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     let mut deltas: Vec<i128> = deltas.iter().copied().filter(|delta| *delta != 0).collect();
     // Small deltas go first because they fill gaps, which keeps the number of ranges low.
@@ -143,8 +143,8 @@ impl Analysis for CounterAnalysis {
         }
     }
 
-    // A wrong read always proves an anomaly. The read cannot have raced with an add, because final
-    // reads start only after every add has completed.
+    // A wrong read always proves an anomaly. It cannot have raced with an add, because the final
+    // reads start only after the last add has ended.
     fn proves_anomaly(&self) -> bool {
         self.verdict() == Verdict::Invalid
     }
@@ -230,8 +230,8 @@ mod tests {
     use super::*;
     use crate::check::tests::{history, value};
 
-    /// Checks a history with three adds: 5 (certain), 3 (uncertain) and 100 (failed). The history
-    /// ends with a final read that returns `read`.
+    /// Checks a history with three adds: 5 (certain), 3 (uncertain) and 100 (failed). The read of
+    /// 77 is not final, so the checker ignores it. The final read returns `read`.
     fn check_final_read(read: &str) -> CounterAnalysis {
         check(&history(&format!(
             "0 invoke add 5

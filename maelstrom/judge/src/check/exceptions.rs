@@ -7,7 +7,7 @@ use super::{Analysis, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Operation};
 
-/// Operations that ended in the same class of exception.
+/// A group of operations whose exceptions have the same class.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ExceptionGroup {

@@ -31,8 +31,8 @@ impl Example {
     }
 }
 
-/// The maximum number of examples per finding that are stored as `Contradiction`s. A
-/// `Contradiction` is an example in the structured form that reports use.
+/// Each finding stores at most this many of its examples as `Contradiction`s. A `Contradiction` is
+/// the structured form of an example, for use in reports.
 const CONTRADICTIONS_MAX: usize = 20;
 
 /// The findings of a checker, most important first.
@@ -63,6 +63,7 @@ impl Findings {
     /// Adds a finding that lists the malformed replies. A reply that violates the protocol is an
     /// anomaly by itself, whatever the rest of the history contains.
     pub fn add_malformed_replies(&mut self, history: &History) {
+        // If a reply is malformed, the client stores an exception in the operation.
         let malformed = history.clients().filter(|op| op.exception.is_some());
         let examples = malformed.map(|op| {
             let message = op
@@ -99,8 +100,8 @@ impl Findings {
     }
 }
 
-/// Formats `lines` as an indented list. Each item begins with a newline. If there are more than
-/// `max_lines` items, the rest are replaced by one line that says how many were omitted.
+/// Formats `lines` as an indented list, with a newline before each item. Shows at most `max_lines`
+/// items. If any items are omitted, a final line says how many.
 #[doc(hidden)]
 pub fn indented(
     lines: impl ExactSizeIterator<Item = impl std::fmt::Display>,
@@ -115,8 +116,8 @@ pub fn indented(
     text
 }
 
-/// Returns whether `findings` contains an anomaly other than those named in `excluded`. Callers use
-/// this for interrupted runs, to ignore the anomalies that only a complete run can prove.
+/// Returns whether `findings` contains an anomaly whose name is not in `excluded`. After an
+/// interrupted run, callers exclude the anomalies that only a complete run can prove.
 pub fn has_other_than(findings: &[Finding], excluded: &[&str]) -> bool {
     let mut names = findings.iter().map(|finding| &*finding.anomaly);
     names.any(|name| !excluded.contains(&name))

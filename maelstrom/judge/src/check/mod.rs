@@ -34,11 +34,11 @@ pub use availability::Availability;
 pub use contradiction::{Contradiction, Flaw};
 pub use references::cite;
 
-/// The key under which a results map stores Eddy's own verdict, as a boolean.
+/// The key in a results map that holds the real verdict of Eddy, our test harness.
 ///
-/// Maelstrom's checker crashes on some histories that Eddy, our test harness, can check. To match
-/// Maelstrom, Eddy reports the verdict `unknown` for such a history. It then adds this key, whose
-/// value is `true` if Eddy found the history valid.
+/// Eddy can check some histories that crash Maelstrom's checker. To match Maelstrom, Eddy sets
+/// `:valid?` to `:unknown` for such a history. It then adds this key, whose value is `true` if Eddy
+/// found the history valid and `false` otherwise.
 pub const VALID_IN_EDDY: &str = "valid-in-eddy?";
 
 /// The outcome of a check. Verdicts are ordered by severity (valid, unknown, invalid), so the
@@ -102,8 +102,8 @@ impl Verdict {
     }
 }
 
-/// A callback for checkers that check each key separately. The callback receives a key's verdict as
-/// soon as that key has been checked.
+/// A progress callback that receives a key and its verdict. Some checkers check one key at a time,
+/// and invoke this callback after each key.
 pub type OnKey<'a> = &'a dyn Fn(&Value, Verdict);
 
 /// The common interface of all checker results.
@@ -117,7 +117,7 @@ pub trait Analysis: Any + Debug {
     fn to_edn(&self) -> Value;
 
     /// Returns whether the history proves an anomaly, no matter how the run would have continued.
-    /// The verdict of an interrupted run depends on this method.
+    /// An interrupted run is `invalid` only if this method returns `true` for some checker.
     ///
     /// For example, a value that is missing at the end of an interrupted run proves nothing,
     /// because the value may still have been in flight. A read of a value that was never written
@@ -132,8 +132,9 @@ pub trait Analysis: Any + Debug {
     }
 
     /// Returns the contradictions. A *contradiction* is a structured counterexample: a set of
-    /// operations whose results contradict each other. Reports list the contradictions, and start
-    /// their root-cause analysis from them. By default, there is one contradiction per finding.
+    /// operations whose results contradict each other. The run's report lists the contradictions,
+    /// and the search for a root cause starts from them. By default, there is one contradiction per
+    /// finding.
     fn contradictions(&self) -> Vec<Contradiction> {
         let findings = self.findings().into_iter();
         findings.map(Contradiction::from).collect()
@@ -156,8 +157,8 @@ pub trait Analysis: Any + Debug {
         Vec::new()
     }
 
-    /// Returns a few values that are missing from at least one node. The report traces each value's
-    /// path through the cluster.
+    /// Returns a few values, such as broadcast messages, that are missing from at least one node.
+    /// The run's report shows how each value traveled through the cluster.
     fn values_to_trace(&self) -> Vec<Value> {
         Vec::new()
     }
@@ -173,8 +174,8 @@ pub trait Analysis: Any + Debug {
         Vec::new()
     }
 
-    /// Returns whether Maelstrom's entire analysis would crash on this history. The run's verdict
-    /// is then `unknown` regardless of the other checkers.
+    /// Returns whether Maelstrom would abort all checking on this history. If so, the run's verdict
+    /// is `unknown` regardless of the other checkers.
     fn aborts_run(&self) -> bool {
         false
     }
@@ -209,8 +210,8 @@ impl Finding {
 /// A metric of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Figure {
-    /// The metric's name in test suites, such as `split-brain-ms`. The name ends with the unit, if
-    /// there is one.
+    /// The metric's name, such as `split-brain-ms`. It ends with the unit, if there is one. Test
+    /// suites refer to the metric by this name.
     pub name: String,
     /// The value, or `None` if the metric is undefined. For example, a run without a failover has
     /// no failover time.
@@ -227,13 +228,13 @@ impl Figure {
     }
 }
 
-/// An internal error in a checker. The failed checker's verdict is `unknown`, not `invalid`.
+/// An internal error in a checker. That checker's verdict is then `unknown`, not `invalid`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckerError {
     /// The reason for the error.
     pub message: String,
-    /// Whether the run's verdict is `unknown` even if another checker found an anomaly. A fatal
-    /// error aborts the whole analysis, just as a failed assertion does in Jepsen.
+    /// Whether the error aborts all checking, as a failed assertion does in Jepsen. If so, the
+    /// run's verdict is `unknown` even if another checker found an anomaly.
     pub fatal: bool,
 }
 
@@ -246,7 +247,7 @@ impl CheckerError {
         }
     }
 
-    /// Creates an error that makes the verdict of the whole analysis `unknown`.
+    /// Creates an error that makes the verdict of the whole run `unknown`.
     pub fn fatal(message: impl Into<String>) -> CheckerError {
         CheckerError {
             message: message.into(),

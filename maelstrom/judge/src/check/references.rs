@@ -1,8 +1,8 @@
 //! Formats references to operations, processes and times, and finds such references in text.
 //!
 //! Checkers use [`cite`] and [`cite_without_process`] to refer to operations in their plain-text
-//! explanations. [`parts`] splits such a sentence, for example so that the HTML report can turn the
-//! references into links. No other code parses these sentences.
+//! explanations. [`parts`] splits an explanation into tokens, for example so that the HTML report
+//! can turn the references into links. No other code parses explanations.
 
 use crate::history::Operation;
 
@@ -17,7 +17,7 @@ pub fn cite(operation: &Operation) -> String {
     )
 }
 
-/// Like [`cite`], but omits the process. An example is `operation 17 at 3.214 s`.
+/// Like [`cite`], but omits the process, as in `operation 17 at 3.214 s`.
 pub fn cite_without_process(operation: &Operation) -> String {
     format!(
         "operation {} at {:.3} s",
@@ -39,7 +39,7 @@ pub enum Part<'t> {
     Text(&'t str),
     /// The word `process` or `processes` before a list of process numbers.
     ProcessNoun(&'t str),
-    /// The number of a process.
+    /// A process number.
     Process(&'t str),
     /// The index of an operation.
     Operation(&'t str),
@@ -79,7 +79,8 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
                 number_parts => parts.extend([Part::ProcessNoun(word)].iter().chain(number_parts)),
             },
             word if is_time(word, rest) => parts.push(Part::Time(word)),
-            // The word may be a node's name, so split off any trailing period.
+            // Split off any trailing period, so that the caller can recognize a node's name at the
+            // end of a sentence.
             word => {
                 let name = word.trim_end_matches('.');
                 parts.push(Part::Word(name));
@@ -90,8 +91,8 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
     parts
 }
 
-/// Returns whether `word` is a number with a decimal point, and the text after it (`rest`) starts
-/// with the unit `s`.
+/// Returns whether `word` is a time in seconds. A time must have a decimal point, and the text
+/// after it (`rest`) must start with the unit `s`.
 fn is_time(word: &str, rest: &str) -> bool {
     let is_number = word.contains('.') && word.chars().all(|c| c.is_ascii_digit() || c == '.');
     let after_unit = rest.strip_prefix(" s");

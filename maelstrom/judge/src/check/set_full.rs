@@ -6,21 +6,20 @@
 //! last read that contained the element with the last read that missed it:
 //!
 //! - If the read that contained the element is later, the element is *stable*. Its *stable latency*
-//!   starts when the element became known, and ends at the last read that missed it.
+//!   is the time from when the element became known until the last read that missed it.
 //! - If the read that missed the element is later, and began after the element became known, the
 //!   element is *lost*.
 //!
 //! Those are the rules of Jepsen's `set-full` checker. They have a blind spot in the run's *final
-//! phase*, in which every client reads once after the cluster has recovered. If one node lacks an
-//! element, the rules notice only if that node's final read happens to begin last.
+//! phase*, in which every client reads once after the cluster has recovered. Suppose that one node
+//! lacks an element. The rules detect this only if that node's final read happens to begin last.
 //!
 //! This checker therefore adds one rule: an element is also lost if it was known when the final
 //! phase began and any final read misses it. A history without final reads gets the same verdict as
 //! in Jepsen.
 //!
-//! The broadcast and g-set workloads both use this checker. The checker sorts the elements once.
-//! The rest of its running time is linear in the number of elements plus the total length of all
-//! reads.
+//! The broadcast and g-set workloads both use this checker. Apart from sorting the elements once,
+//! it runs in time linear in the number of elements plus the total length of all reads.
 
 mod elements;
 mod missing;
@@ -45,13 +44,13 @@ const WORST_STALE_MAX: usize = 8;
 /// The outcome for one element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The last read contains the element, and so does every final read that is required to contain
-    /// it.
+    /// The last read contains the element. If the element was known when the final phase began,
+    /// every final read contains it too.
     Stable,
     /// The element was known, but was then missed by the last read or by a read in the final phase.
     Lost,
-    /// The element is neither stable nor lost. The last read missed it, but no read was required to
-    /// contain it.
+    /// The element is neither stable nor lost. The last read missed it, but the element was not yet
+    /// known when that read began.
     NeverRead,
 }
 
@@ -75,8 +74,9 @@ pub struct StaleElement {
 pub struct LostElement {
     /// The element.
     pub element: Value,
-    /// The completion index of the operation that made the element known. That operation is the
-    /// element's add, or the first read that contained the element.
+    /// The completion index of the operation that made the element known: its add, or the first
+    /// read that contained it. A *completion index* is the position of an operation's completion in
+    /// the history.
     pub known: usize,
     /// The completion index of the last read that contained the element, or `None` if no read did.
     pub last_present: Option<usize>,
@@ -102,8 +102,8 @@ pub struct SetAnalysis {
     /// The *stale* elements, sorted by value. An element is stale if its stable latency is above
     /// zero.
     pub stale: Vec<Value>,
-    /// The stale elements with the highest stable latencies, highest first. Among equal latencies,
-    /// the greater value comes first.
+    /// The stale elements with the highest stable latencies, highest first. If two elements have
+    /// the same latency, the greater element comes first.
     pub worst_stale: Vec<StaleElement>,
     /// The elements that appeared several times in one read. Each element comes with the highest
     /// number of times that it appeared in a single read.
@@ -125,16 +125,17 @@ impl SetAnalysis {
 
     /// Returns the `q`-quantile (0 to 1) of the upper bounds on the stable latencies.
     ///
-    /// An element's stable latency ends at the last read that missed the element. Its bound is
-    /// measured from the same start, but ends when the next read (in invocation order) completes.
-    /// The true convergence time lies between the stable latency and this bound, so a wide gap
-    /// means that reads were infrequent.
+    /// An element's stable latency ends at the last read that missed the element. The upper bound
+    /// starts at the same time as the latency, but ends when the next read (in invocation order)
+    /// completes. The true convergence time lies between the stable latency and this bound, so a
+    /// wide gap means that reads were infrequent.
     pub fn stable_latency_bound(&self, q: f64) -> Option<Duration> {
         quantile(&self.stable_bounds, q)
     }
 
-    /// Returns the `q`-quantile (0 to 1) of the time for which each lost element remained readable
-    /// after it became known. Returns `None` if no element is lost.
+    /// Returns the `q`-quantile (0 to 1) of the *lost latencies*. A lost latency measures how long
+    /// a lost element remained readable after it became known. Returns `None` if no element is
+    /// lost.
     pub fn lost_latency(&self, q: f64) -> Option<Duration> {
         quantile(&self.lost_latencies, q)
     }
@@ -195,9 +196,11 @@ impl Element<'_> {
         }
     }
 
-    /// Returns how long the element had been known when `read` began, plus 1 ns. `read` is the
-    /// history index of a read's invocation. Returns zero if `read` is `None` or began before the
-    /// element became known.
+    /// Returns how long the element had been known when `read` began. `read` is the history index
+    /// of a read's invocation. Returns zero if `read` is `None` or began before the element became
+    /// known.
+    ///
+    /// Like Jepsen, this method adds 1 ns, and then rounds down to whole milliseconds.
     fn latency(&self, history: &History, read: Option<usize>) -> Duration {
         let time = |index: Option<usize>| index.and_then(|i| history.get(i)).map(|op| op.time);
         let end = time(read).map_or(Duration::ZERO, |time| time + Duration::from_nanos(1));

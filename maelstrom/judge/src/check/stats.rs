@@ -1,7 +1,7 @@
 //! Counts operations by function and outcome.
 //!
-//! An operation's *function* is its `f` field, such as `read`. If no operation with a given
-//! function succeeded, that function was never tested. The run is then invalid, even if the
+//! An operation's *function* is its `f` field, such as `read`. A function counts as untested if
+//! none of its operations succeeded. An untested function makes the run invalid, even if the
 //! workload's own checker found no anomaly.
 
 use std::collections::BTreeMap;
@@ -69,7 +69,7 @@ pub struct StatsAnalysis {
     accepts_any_success: bool,
 }
 
-/// Counts the completed operations in `history`.
+/// Counts the completed client operations in `history`.
 pub fn check(history: &History) -> StatsAnalysis {
     let mut stats = StatsAnalysis::default();
     for op in history.clients().filter(|op| op.kind != Kind::Invoke) {

@@ -22,7 +22,7 @@ pub(super) fn looks_numeric(token: &str) -> bool {
 
 /// Parses an integer, a ratio, an exact decimal or a float. Returns `None` if the token is not a valid number.
 pub(super) fn parse_number(token: &str) -> Option<Value> {
-    // Fast path: most numbers fit into an `i64`, which parses three times as fast as an `i128`.
+    // Fast path: most numbers fit into an `i64`, and parsing an `i64` is three times as fast as parsing an `i128`.
     if let Ok(integer) = token.parse::<i64>() {
         return Some(Value::from(integer));
     }

@@ -1,4 +1,4 @@
-//! A compact representation that stores each value in eight bytes.
+//! A compact representation of EDN values, in which each value is an eight-byte *cell*.
 //!
 //! A history with a million operations contains millions of values, nearly all of which are numbers, names (strings,
 //! keywords and symbols) or short lists. A [`Cell`] stores an integer inline, a name as an interned ID, and a list as a
@@ -12,11 +12,12 @@ use foldhash::HashMap;
 use super::{Float, Value};
 
 /// A handle to a value. A cell is valid only with the [`Cells`] arena that created it. Equal cells always represent
-/// equal values. However, two equal lists can have different cells.
+/// equal values. The converse is not true: two equal lists can have different cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Cell(u64);
 
-// The lowest bits of a cell hold one of the tags below. The remaining bits are its payload.
+// The lowest bits of a cell hold one of the tags below. The remaining bits are the cell's payload. The tag `CONSTANT`
+// is for `nil`, booleans and absent values.
 const TAG_BITS: u32 = 3;
 const CONSTANT: u64 = 0;
 const INT: u64 = 1;
@@ -32,7 +33,7 @@ const FULL_VALUE: u64 = 7;
 const LENGTH_BITS: u32 = 21;
 
 impl Cell {
-    /// `nil`.
+    /// An explicit `nil`.
     pub const NIL: Cell = Cell::new(CONSTANT, 0);
     pub const FALSE: Cell = Cell::new(CONSTANT, 1);
     pub const TRUE: Cell = Cell::new(CONSTANT, 2);
@@ -221,7 +222,8 @@ impl Cells {
         matches!(cell.tag(), VECTOR | LIST).then(|| self.items(cell))
     }
 
-    /// Returns a vector of all elements of `cell` except the first. `cell` must be a non-empty list or vector.
+    /// Returns the cell of a vector that has all elements of `cell` except the first. `cell` must be a non-empty list
+    /// or vector.
     pub fn without_first_element(&self, cell: Cell) -> Cell {
         // Add one to the start index, and subtract one from the length.
         let without_first = (cell.payload() + (1 << LENGTH_BITS)) as u64 - 1;
@@ -244,7 +246,7 @@ impl Cells {
         }
     }
 
-    /// Returns the value if it is stored as a full `Value`.
+    /// Returns the cell's value if it is stored as a full `Value`, or `None` if it is stored in compact form.
     pub fn as_full_value(&self, cell: Cell) -> Option<&Value> {
         (cell.tag() == FULL_VALUE).then(|| &self.full_values[cell.payload()])
     }

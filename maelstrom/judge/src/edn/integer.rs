@@ -38,8 +38,8 @@ impl fmt::Display for Int {
 /// of any size, and every digit must be preserved.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct BigInt {
-    /// The optional minus sign and the digits, without leading zeros. This is a `Box<str>` rather than a `String`,
-    /// because a [`Value`](super::Value) has only 16 bytes for its payload.
+    /// The optional minus sign and the digits, without leading zeros. A `Box<str>` fits into the
+    /// 16-byte payload of a [`Value`](super::Value), but a 24-byte `String` would not.
     text: Box<str>,
 }
 
@@ -53,7 +53,7 @@ impl BigInt {
     pub fn to_f64(&self) -> f64 {
         self.text
             .parse()
-            .expect("the digits of an integer are a float")
+            .expect("decimal digits always parse as a float")
     }
 
     /// Parses an integer, or returns `None` if the text is not an integer.

@@ -1,9 +1,9 @@
 //! Reads and writes JSON that may contain integers of any size.
 //!
 //! `serde_json` converts integers beyond 64 bits to floats, which loses digits. Its `arbitrary_precision` feature
-//! avoids the loss, but breaks the tagged enums that nodes use for their messages. In memory, this module therefore
-//! represents such an integer as an object whose only field is [`BIG_INTEGER_FIELD`]. When the module writes JSON text,
-//! it converts the object back to an integer.
+//! avoids the loss, but breaks the tagged enums that nodes use for their messages. This module therefore parses such an
+//! integer into a JSON object with a single field, [`BIG_INTEGER_FIELD`]. When the module writes JSON text, it converts
+//! the object back to an integer.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -152,8 +152,8 @@ impl Value {
         self.write_like_json(false, out);
     }
 
-    /// Appends the value to `out` as plain JSON. If `human_readable` is set, the output has spaces after commas and
-    /// colons, and no quotes around simple words. Such output is not valid JSON.
+    /// Appends the value to `out`. If `human_readable` is false, the output is plain JSON. Otherwise, it is a JSON-like
+    /// format with spaces after commas and colons, and without quotes around simple words such as `read`.
     pub(super) fn write_like_json(&self, human_readable: bool, out: &mut String) {
         let (comma, colon) = if human_readable {
             (", ", ": ")
@@ -175,8 +175,8 @@ impl Value {
                 out.push('{');
                 for (i, (name, value)) in sorted_fields(entries).into_iter().enumerate() {
                     out.push_str(if i > 0 { comma } else { "" });
-                    // A field name needs no quotes even if it looks like a number, because field names are always
-                    // strings.
+                    // Human-readable output also omits the quotes from a field name such as `12`. Field names are
+                    // always strings, so the name cannot be mistaken for a number.
                     if human_readable && !name.is_empty() && name.chars().all(is_word_char) {
                         out.push_str(&name);
                     } else {

@@ -1,4 +1,4 @@
-//! The map type of EDN values.
+//! The type that represents an EDN map.
 
 use std::mem;
 use std::slice;
@@ -61,8 +61,8 @@ impl Map {
         self.0 = self.0.iter().filter(|(k, _)| k != key).cloned().collect();
     }
 
-    /// Returns the entries as a mutable slice. A key may be replaced only with an equal key,
-    /// because the entries must stay sorted.
+    /// Returns the entries as a mutable slice. The entries must stay sorted, so if the caller
+    /// replaces a key, the new key must equal the old key.
     pub fn entries_mut(&mut self) -> &mut [(Value, Value)] {
         Arc::make_mut(&mut self.0)
     }

@@ -69,8 +69,8 @@ pub enum Value {
     Tagged(Box<(String, Value)>),
 }
 
-/// Asserts that a `Value` takes 24 bytes. Values account for most of the memory that a long history uses. At 32 bytes
-/// per value, such a history would need a quarter more memory.
+/// A `Value` must stay small, because values account for most of a long history's memory. Growing it to 32 bytes would
+/// increase the history's total size by about 25%.
 const _: () = assert!(size_of::<Value>() == 24);
 
 /// A float with a total order and a matching definition of equality.
@@ -122,8 +122,8 @@ impl Value {
         Value::Keyword(name.as_ref().into())
     }
 
-    /// Creates a value from a single-precision (32-bit) float. The value prints with 32-bit precision, like the
-    /// fractions in Maelstrom's results.
+    /// Creates a value from a single-precision (32-bit) float. The value prints with 32-bit precision, as the floats in
+    /// Maelstrom's results do.
     pub fn single(value: f32) -> Value {
         // Convert to text and back instead of casting, because `0.1f32 as f64` would print as 0.10000000149011612.
         Value::Float(Float(
@@ -224,8 +224,8 @@ impl Value {
             .map(|(_, v)| v)
     }
 
-    /// Looks up several keys in a map, ignoring case. `names` lists the keys, separated by spaces. Returns the matching
-    /// values, sorted by key.
+    /// Looks up several keys in a map, ignoring case. `names` is a space-separated list of keys. Returns the values of
+    /// those keys, sorted by key.
     pub(crate) fn field_values<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
         let is_wanted = |name: &str| {
             names
@@ -237,9 +237,11 @@ impl Value {
         fields.map(|(_, value)| value)
     }
 
-    /// Calls `replace` on each item of a sequence, or on each key and value of a map. This lets the caller save memory
-    /// by making equal values share one allocation, so `replace` must only substitute an equal value. A sequence that
-    /// contains only numbers, booleans and `nil` is skipped, because such items have no allocation to share.
+    /// Calls `replace` on each item of a sequence, or on each key and value of a map. The purpose is to save memory:
+    /// `replace` may swap a value for an equal one that shares an existing allocation. It must make no other change.
+    ///
+    /// A sequence that contains only numbers, booleans and `nil` is skipped, because such items have no allocation to
+    /// share.
     pub fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
         let is_scalar = |value: &Value| value.type_rank() <= Value::Float(Float(0.0)).type_rank();
         match self {
@@ -286,7 +288,7 @@ impl Value {
         }
     }
 
-    /// Converts this value to JSON, which must then be written with [`json_text`]. Keywords become strings without a
+    /// Converts this value to JSON. Serialize the result only with [`json_text`]. Keywords become strings without a
     /// colon, sequences become arrays, and map keys become strings. An integer beyond 64 bits becomes a placeholder
     /// object, and `json_text` writes that object as a number.
     pub fn to_json(&self) -> serde_json::Value {
@@ -353,9 +355,8 @@ impl Value {
 }
 
 impl Ord for Value {
-    /// Orders by type and then by value. The exception is that integers and floats are compared numerically with each
-    /// other, so that map keys such as the quantiles 0, 0.5 and 1 sort correctly. An integer comes before a numerically
-    /// equal float.
+    /// Orders by type and then by value. However, integers and floats are ordered together, by numeric value. Map keys
+    /// such as 0, 0.5 and 1 therefore sort correctly. An integer comes before a numerically equal float.
     fn cmp(&self, other: &Self) -> Ordering {
         match (self, other) {
             (Value::Bool(a), Value::Bool(b)) => a.cmp(b),

@@ -1,8 +1,8 @@
 //! Parses EDN and JSON. One parser handles both, because JSON is almost a subset of EDN.
 //!
 //! Jepsen histories are long and consist mostly of numbers, names and short lists. The parser therefore stores each
-//! value as a compact eight-byte [`Cell`] in an arena ([`Cells`]), and has fast paths for small integers and plain
-//! strings.
+//! value as a compact eight-byte [`Cell`] in an arena ([`Cells`]), and has fast paths for small integers and for
+//! strings without escapes.
 
 use std::fmt;
 
@@ -80,8 +80,8 @@ pub(crate) struct Reader<'t> {
     pub position: TextPosition,
     pub notation: Notation,
     /// Whether to reinterpret some values. A lenient reader treats `NIL`, `None`, `True` and similar spellings as
-    /// constants instead of symbols. It also reads a whole JSON float such as `1.0` as an integer, because some data
-    /// tools export an integer column as floats if the column has missing values.
+    /// constants instead of symbols. It also converts a JSON float such as `1.0` to an integer. Some data tools export
+    /// integers that way if their column has missing values.
     is_lenient: bool,
     depth: usize,
     /// A stack that holds the elements of all lists and maps whose closing bracket has not been read yet.
@@ -150,7 +150,7 @@ impl<'t> Reader<'t> {
         self.text.as_bytes().get(self.position.byte_offset).copied()
     }
 
-    /// Consumes `text` if the unread input starts with it, and returns whether it did. `text` must not contain line
+    /// If the unread input starts with `text`, consumes that prefix and returns true. `text` must not contain line
     /// breaks.
     pub fn skip_prefix(&mut self, text: &[u8]) -> bool {
         let is_match = self.text.as_bytes()[self.position.byte_offset..].starts_with(text);
@@ -168,6 +168,8 @@ impl<'t> Reader<'t> {
     /// it. There is a fast path for the common case of at most one comma and one space.
     #[inline(always)]
     pub fn skip_to_token(&mut self) -> Result<Option<u8>, ParseError> {
+        // Three bytes cover a comma, a space and the start of the token. The byte ranges below leave out `#` and `;`,
+        // which may start a discarded value or a comment.
         for _ in 0..3 {
             match self.peek() {
                 Some(b',' | b' ') => self.position.byte_offset += 1,
@@ -306,8 +308,8 @@ impl<'t> Reader<'t> {
         Ok(list)
     }
 
-    /// Reads the contents of a map or set, and returns them as `Value`s instead of cells. The `Value`s own their data,
-    /// so any nested lists are removed from `cells` afterward.
+    /// Reads the contents of a map or set, and returns them as `Value`s instead of cells. Each `Value` holds its own
+    /// copy of any nested list, so this function frees the space that those lists took up in `cells`.
     fn read_braced_values(&mut self, cells: &mut Cells) -> Result<Vec<Value>, ParseError> {
         let initial_element_count = cells.element_count();
         let start = self.read_elements(b'}', cells)?;
@@ -445,6 +447,7 @@ impl<'t> Reader<'t> {
             ':' => self.notation == Notation::Json,
             c => c.is_whitespace(),
         };
+        // As a fast path, skip any leading lowercase letters, which are never delimiters.
         let letter_count = rest.bytes().take_while(u8::is_ascii_lowercase).count();
         let end = letter_count
             + rest[letter_count..]
@@ -508,7 +511,8 @@ fn parse_small_integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     }
     let is_delimiter =
         |byte: &u8| byte.is_ascii_whitespace() || matches!(byte, b',' | b'}' | b']' | b')');
-    // Numbers such as 007 and 1.5 take the slow path.
+    // An integer with a leading zero (such as 007) or without a delimiter after it (such as the 1 in 1.5) takes the
+    // slow path.
     let is_plain =
         length > sign_length && (bytes[sign_length] != b'0' || length == sign_length + 1);
     if !is_plain || !bytes.get(length).is_none_or(is_delimiter) {

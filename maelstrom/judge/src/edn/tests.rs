@@ -44,7 +44,8 @@ fn equivalent_literals_parse_to_equal_values() {
     ] {
         assert_ne!(parse(left).expect(left), parse(right).expect(right));
     }
-    // Printing preserves the `M` suffix of an exact decimal. It also keeps lists and vectors distinct.
+    // Printing preserves the `M` suffix, which marks an exact decimal. A list equals a vector with the same elements,
+    // but still prints as a list.
     assert_eq!(parse("[0.1M (1)]").unwrap().to_string(), "[0.1M (1)]");
 }
 
@@ -94,6 +95,7 @@ fn integers_and_floats_sort_numerically() {
     assert!(values.is_sorted_by(|a, b| a < b), "{values:?}");
 }
 
+/// `InOrder` is a map that prints its entries in the given order, whereas a `Value::Map` sorts them.
 #[test]
 fn ordered_map_is_printed_unsorted_and_round_trips() {
     let entries = || {

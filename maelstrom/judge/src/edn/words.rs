@@ -20,9 +20,9 @@ pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
 }
 
 impl Value {
-    /// Formats the value for use in a sentence. Strings and keywords are printed without quotes or colons, `nil`
-    /// becomes `nothing`, and an error such as `[:timeout "no reply"]` becomes `timeout: no reply`. Other values are
-    /// printed in a JSON-like form: `{k1: [[3, 7]]}`.
+    /// Formats the value for use in a sentence. A string loses its quotes, and a keyword loses its colon. `nil` becomes
+    /// `nothing`, and an error such as `[:timeout "no reply"]` becomes `timeout: no reply`. Other values are printed in
+    /// a JSON-like form: `{k1: [[3, 7]]}`.
     pub fn to_prose(&self) -> String {
         match self {
             Value::Nil => "nothing".to_owned(),

@@ -8,7 +8,7 @@ use super::{Float, Map, Value};
 /// A function that returns a map's entries in the order in which the writer should print them.
 type KeyOrder = fn(&Map) -> Vec<(&Value, &Value)>;
 
-/// The line width and the key order of the writer.
+/// The writer's formatting options: the line width and the order of map keys.
 #[doc(hidden)]
 pub struct Layout {
     /// The maximum line width, in columns. A collection is split across lines only if it does not fit on the current
@@ -59,7 +59,8 @@ fn write_value(
     layout: &Layout,
     out: &mut dyn Write,
 ) -> fmt::Result {
-    // Measure the value with a trial write. If it fits on the current line, `column` becomes `None`.
+    // Measure the value with a trial write. If the value fits on the current line, set `column` to `None` so that the
+    // value is not split.
     let column = column.filter(|column| {
         let remaining = layout.width.saturating_sub(*column);
         write_value(

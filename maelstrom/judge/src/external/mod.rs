@@ -1,9 +1,9 @@
-//! Implements `eddy check`, which checks histories that other systems recorded. The checkers of
-//! Maelstrom's workloads do not use this module.
+//! Implements `eddy check`, which checks histories that were recorded by other tools. The checkers
+//! for Maelstrom's workloads do not use this module.
 //!
-//! - Module [`reader`] parses a history file in any tool's format. It infers what the file's field
-//!   names mean, and which words stand for outcomes such as `ok` and `fail`.
-//! - Module [`read`] has convenience functions that call `reader` and return a history. Eddy also
+//! - Module [`reader`] parses a history file in any tool's format. It infers the meaning of each
+//!   field in the file, and which words stand for outcomes such as `ok` and `fail`.
+//! - Module [`read`] is a thin wrapper around `reader`. Its functions return a history. Eddy also
 //!   uses these functions to load stored runs.
 //! - Module [`models`] checks a history against a data model, such as `register` or `queue`.
 //! - Module [`exact`] searches for a valid commit order of transactions. It is used when cycle

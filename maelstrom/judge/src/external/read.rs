@@ -1,5 +1,5 @@
-//! Reads histories in any supported format. Each function parses its input into a [`Transcript`],
-//! which is the reader's representation of a file, and converts that to a `History`.
+//! Reads histories in any supported format. Each function parses its input into an intermediate
+//! form, a [`Transcript`], and then converts the transcript to a `History`.
 
 use std::path::Path;
 
@@ -13,8 +13,8 @@ use crate::history::History;
 ///
 /// # Errors
 ///
-/// Returns an error if the file cannot be read or parsed. The error names the file, the line and
-/// the expected input.
+/// Returns an error if the file cannot be read or parsed. The error gives the file name and line
+/// number, and says what the parser expected.
 pub fn read_file(path: &Path) -> Result<History> {
     Ok(Transcript::read_file(path)?.to_history())
 }
@@ -23,23 +23,24 @@ pub fn read_file(path: &Path) -> Result<History> {
 /// and it may be gzipped.
 ///
 /// The entries may be separated by any whitespace, or they may be enclosed in one vector or array.
-/// If an entry lacks `:process`, `:f` or `:value`, the reader infers the field, provided that only
-/// one value is possible.
+/// If an entry lacks `:process`, `:f` or `:value`, the parser infers the missing field where it can
+/// do so unambiguously.
 ///
 /// # Errors
 ///
-/// Returns an error if the content is not a history, or a line cannot be parsed. The error names
-/// the line and the expected input.
+/// Returns an error if the content is not a history, or a line cannot be parsed. The error gives
+/// the line number and says what the parser expected.
 pub fn read_bytes(bytes: Vec<u8>) -> Result<History> {
     Ok(Transcript::read(&bytes[..])?.to_history())
 }
 
-/// Reads a history from EDN text. Each entry is a map or a record. The entries may be enclosed in
-/// one vector.
+/// Reads a history from EDN text. Each entry is a map or a Clojure record (a tagged map). The
+/// entries may be enclosed in one vector.
 ///
 /// # Errors
 ///
-/// Returns an error if a line cannot be parsed. The error names the line and the expected input.
+/// Returns an error if a line cannot be parsed. The error gives the line number and says what the
+/// parser expected.
 pub fn read_edn(text: &str) -> Result<History> {
     read_as(Notation::Edn, text)
 }
@@ -52,7 +53,8 @@ pub fn read_edn(text: &str) -> Result<History> {
 ///
 /// # Errors
 ///
-/// Returns an error if a line cannot be parsed. The error names the line and the expected input.
+/// Returns an error if a line cannot be parsed. The error gives the line number and says what the
+/// parser expected.
 pub fn read_jsonl(text: &str) -> Result<History> {
     read_as(Notation::Json, text)
 }

@@ -9,9 +9,8 @@ use crate::edn::Value;
 const KEY_VALUE_FUNCTIONS: [&str; 6] = ["read", "write", "cas", "get", "put", "append"];
 
 impl History {
-    /// Returns a copy of the history in which every operation's value is `[key value]`. The original history may store
-    /// its keys in a separate `key` field, or have no keys at all. In the latter case, all operations get the key
-    /// `:register`.
+    /// Returns a copy of the history in which every operation's value is `[key value]`. The key comes from the
+    /// operation's `key` field. If the history has no keys at all, every operation gets the key `:register`.
     ///
     /// Returns `None` if the values already contain the keys. Also returns `None` if this is not a history of key-value
     /// operations, or if some operations have a `key` field and others do not.
@@ -40,12 +39,12 @@ impl History {
 }
 
 /// Returns `Some(true)` if the invocation has a `key` field, and `Some(false)` if it has no key at all. Returns `None`
-/// if the invocation cannot be converted: its value already contains the key, or its `:f` is not one of
-/// [`KEY_VALUE_FUNCTIONS`].
+/// if `with_keys` does not apply to the invocation: either its value already contains the key, or its `:f` is not one
+/// of [`KEY_VALUE_FUNCTIONS`].
 fn has_key_field(invocation: &Operation) -> Option<bool> {
     let has_field = key_field(invocation).is_some();
     let has_no_key_in_value = match (&*invocation.f, as_pair(&invocation.value)) {
-        // The value of a `cas` is `[key [from to]]` with a key, and `[from to]` without one.
+        // The value of a `cas` is either `[key [from to]]` or just `[from to]`.
         ("cas", Some([_, to])) => as_pair(to).is_none(),
         (_, argument) => argument.is_none(),
     };

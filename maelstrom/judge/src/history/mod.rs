@@ -74,8 +74,8 @@ impl Kind {
 /// One entry of a history: an invocation or a completion.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Operation {
-    /// The index that identifies this entry in explanations. Indices are strictly increasing, and start at 0 in a
-    /// recorded run. A history that is read from a file keeps the file's indices, which may have gaps.
+    /// The number by which reports refer to this entry. Indices are strictly increasing. When Eddy records a run, they
+    /// start at 0. When it reads a history from a file, it keeps the file's indices, which may have gaps.
     pub index: usize,
     /// The time since the start of the run.
     pub time: Duration,
@@ -123,8 +123,8 @@ impl Operation {
     }
 }
 
-/// The number of entries at which a history starts to deduplicate equal values, which saves memory. In a shorter
-/// history, the deduplication cache would cost more memory than the values themselves.
+/// Once a history has this many entries, it deduplicates equal values to save memory. In a shorter history, the
+/// deduplication cache would cost more memory than the values themselves.
 const DEDUPLICATION_THRESHOLD: usize = 1000;
 
 /// The invocations and completions of a run, in order. An *entry* is one invocation or one completion, and has the type
@@ -190,8 +190,8 @@ impl History {
         if position >= DEDUPLICATION_THRESHOLD {
             self.value_cache.deduplicate(&mut operation.value);
         }
-        // Nemesis entries are not paired, because Jepsen gives all of them the kind `info`. Their invocations therefore
-        // look like completions.
+        // Do not pair nemesis entries. Jepsen gives all of them the kind `info`, so their invocations cannot be told
+        // apart from their completions.
         let invocation = match operation.process {
             Process::Nemesis => None,
             process => {

@@ -82,7 +82,7 @@ fn indices_from_file_are_preserved() {
     assert_eq!(sparse.completion(invocation).map(|op| op.index), Some(530));
     assert_eq!((sparse.get(0), sparse.get(513)), (None, None));
 
-    // If an index in the file is not greater than the previous index, it is replaced with the previous index plus 1.
+    // Indices must increase. Here the index drops from 7 to 0, so the 0 is replaced with 8.
     let restarted = read_edn(&(line(7, ":invoke") + &line(0, ":ok"))).unwrap();
     let indices: Vec<_> = restarted.iter().map(|op| op.index).collect();
     assert_eq!(indices, [7, 8], "indices ascend");
@@ -102,13 +102,13 @@ fn history_round_trips_through_edn_and_json() {
     assert_eq!(read_jsonl(&json).unwrap(), history);
 }
 
-/// JSON cannot represent every entry exactly. For such an entry, compact JSON adds the field `edn`, which holds the
-/// exact form.
+/// Some entries have no exact JSON representation. For such an entry, the compact JSON format adds the field `edn`,
+/// which holds the entry's exact form.
 #[test]
 fn compact_json_includes_edn_only_when_needed() {
     let json_safe_entries = "0 invoke read nil\n0 ok read [1 2]\n1 invoke cas [0 [1 -2]]\n1 fail cas [0 [1 -2]]\n\
                  1 invoke read [0 nil]\n1 ok read [0 nil]\n2 invoke add 3\n2 info add 3\n";
-    // Eight of these nine entries need the field `edn`. The exception is the invocation of `generate`.
+    // Eight of these nine entries need the field `edn`. Only the invocation of `generate` does not.
     let lossy_entries = r#"0 invoke txn [[:r 1 nil]]
         0 ok txn [[:r 1 [2]]]
         0 invoke read nil :final? true
@@ -136,6 +136,7 @@ fn compact_json_includes_edn_only_when_needed() {
     }
 }
 
+/// `:via` lists a chain of nested exceptions, starting with the outermost one.
 #[test]
 fn exception_class_is_the_outermost_class() {
     let op = operation("0 info read nil :exception {:via [{:type a.B} {:type c.D}]}");

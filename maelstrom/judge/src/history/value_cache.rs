@@ -11,9 +11,10 @@ use crate::edn::Value;
 /// duplicates.
 const SLOT_COUNT: usize = 1 << 16;
 
-/// A cache of recent values. A new value that equals a cached value is replaced by a clone of the cached value, so that
-/// the two share memory. Duplicates are common for two reasons: a transaction's completion repeats the micro-operations
-/// of its invocation, and reads return values that are already in the history.
+/// A cache of recent values. If a new value is already in the cache, it is replaced by a clone of the cached one. This
+/// saves memory, because clones of a `Value` share their heap data. Duplicates are common for two reasons: a
+/// transaction's completion repeats the micro-operations of its invocation, and reads return values that are already in
+/// the history.
 #[derive(Clone, Debug, Default)]
 pub struct ValueCache {
     /// A direct-mapped table: a value's hash selects its slot, and a collision evicts the old
@@ -41,8 +42,8 @@ impl ValueCache {
             self.slots = vec![Value::Nil; SLOT_COUNT];
         }
         let slot = FixedState::default().hash_one(&*value) as usize % SLOT_COUNT;
-        // An EDN list and an EDN vector with the same elements are equal, but they print differently. One must not
-        // replace the other, so compare the enum variants too.
+        // An EDN list and an EDN vector with the same elements are equal, but they print differently. Compare the enum
+        // variants too, so that a list never replaces a vector or vice versa.
         let is_same_variant = discriminant(&self.slots[slot]) == discriminant(value);
         if is_same_variant && self.slots[slot] == *value {
             *value = self.slots[slot].clone();
@@ -53,7 +54,7 @@ impl ValueCache {
     }
 }
 
-/// Returns whether a value has heap memory that its clones share.
+/// Returns whether a value has heap data that it can share with its clones.
 fn is_shareable(value: &Value) -> bool {
     match value {
         Value::Str(_) | Value::Keyword(_) | Value::Symbol(_) => true,

@@ -134,8 +134,8 @@ impl Operation {
     }
 }
 
-/// Returns whether JSON can represent a value exactly. Only `nil`, 64-bit integers and vectors of such values count as
-/// exact.
+/// Returns whether JSON can represent a value exactly. The test is conservative: it accepts only `nil`, 64-bit integers
+/// and vectors of such values.
 fn is_exact_in_json(value: &Value) -> bool {
     match value {
         Value::Vector(items) => items.iter().all(is_exact_in_json),
@@ -144,7 +144,7 @@ fn is_exact_in_json(value: &Value) -> bool {
 }
 
 impl History {
-    /// Formats the history with one line per operation. The function `line` formats a single operation.
+    /// Formats the history with one line per operation. `format_line` formats a single operation.
     pub fn to_lines(&self, line: impl Fn(&Operation) -> String) -> String {
         self.iter().map(|op| line(op) + "\n").collect()
     }

@@ -1,5 +1,5 @@
 //! Checks small random histories with both Eddy and the `adya` crate, and compares the verdicts. `adya` is an
-//! independent checker that uses Elle's method.
+//! independent checker that works like Jepsen's Elle.
 
 use adya::{Opts, Valid, Workload};
 use eddy_judge::check::{Analysis, Verdict};
@@ -89,7 +89,7 @@ fn verdicts_on_small_histories_match_adya() {
         let txns: Vec<Vec<MicroOp>> = (0..4 + seed % 7)
             .map(|i| (0..1 + (seed + i) % 4).map(|_| random_micro_op()).collect())
             .collect();
-        // Each byte selects the client that takes the next step.
+        // The schedule interleaves the transactions. Each byte selects the client that takes the next step.
         let schedule: Vec<u8> = (0..120).map(|_| rng.random()).collect();
         let isolation = ISOLATIONS[seed as usize % ISOLATIONS.len()];
         let data_type =

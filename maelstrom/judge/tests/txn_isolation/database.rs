@@ -93,8 +93,8 @@ const CLIENTS: u64 = 5;
 
 /// Runs the transactions, and returns the history.
 ///
-/// Each byte of `schedule` drives one step. `byte % CLIENTS` selects the client that takes the step. If the step
-/// commits a transaction and `byte / CLIENTS` is 0, the history records the outcome as unknown.
+/// Each byte of `schedule` makes one client take one step, and `byte % CLIENTS` selects that client. If the step
+/// commits a transaction and the quotient `byte / CLIENTS` is 0, the history records the outcome as unknown.
 pub fn run(
     isolation: Isolation,
     data_type: DataType,
@@ -141,7 +141,7 @@ impl Database {
         let txn = micro_ops.iter().map(|&(is_read, key)| {
             let count = self.write_counts.entry(key).or_default();
             *count += u64::from(!is_read);
-            // Switch to a fresh key after every 16 writes, by adding 10 to the key each time.
+            // After every 16 writes, replace the key with a fresh one: key k becomes k + 10, then k + 20, and so on.
             let (generation, value) = (count.saturating_sub(1) / 16, *count);
             (is_read, key + 10 * generation, value)
         });

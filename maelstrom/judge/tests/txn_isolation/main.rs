@@ -1,6 +1,6 @@
-//! Runs the transaction checkers against simulated databases with known isolation levels. If a history is checked
-//! against the database's own level, the checker must find no anomaly. If a long history is checked against a stronger
-//! level, the checker must find an anomaly.
+//! Tests the transaction checkers on histories from simulated databases with known isolation levels. If a history is
+//! checked against the database's own level, the checker must find no anomaly. If a long history is checked against a
+//! stronger level, the checker must find an anomaly.
 
 mod agreement;
 mod database;
@@ -12,6 +12,7 @@ use proptest::prelude::*;
 
 use self::database::{DataType, Isolation, MicroOp, run};
 
+/// Checks a history against `model`, which is the name of an isolation level.
 fn check(data_type: DataType, history: &History, model: &str) -> TxnAnalysis {
     match data_type {
         DataType::Lists => list_append::check(history, &[model.to_owned()]),
@@ -19,8 +20,8 @@ fn check(data_type: DataType, history: &History, model: &str) -> TxnAnalysis {
     }
 }
 
-/// Asserts that the checker finds no anomaly that `model` forbids. Ignores `empty-transaction-graph`, which the checker
-/// reports if there are no dependencies between the transactions.
+/// Asserts that the checker finds no anomaly that `model` forbids. Ignores the anomaly type `empty-transaction-graph`,
+/// which only means that there are no dependencies between the transactions.
 #[track_caller]
 fn assert_permitted(data_type: DataType, history: &History, model: &str) {
     let analysis = check(data_type, history, model);
@@ -40,6 +41,7 @@ prop_compose! {
             prop::collection::vec((any::<bool>(), 0..4_u64), 1..5),
             0..60,
         ),
+        // Each byte of the schedule selects the client that takes the next step.
         schedule in prop::collection::vec(any::<u8>(), 400),
         data_type in prop::sample::select(vec![DataType::Lists, DataType::Registers]),
     ) -> (Vec<Vec<MicroOp>>, Vec<u8>, DataType) {
@@ -94,7 +96,7 @@ fn random_workload(txn_count: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
         state ^= state << 17;
         state >> 11
     };
-    // Turns a random number into `(is_read, key)`. Each key is about half as likely as the previous key.
+    // Turns a random number into `(is_read, key)`. Key `k + 1` is about half as likely as key `k`.
     let micro_op = |n: u64| {
         (
             n.is_multiple_of(2),
@@ -112,8 +114,8 @@ fn random_workload(txn_count: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
     (txns, schedule)
 }
 
-/// When a history is checked against a stronger model, the checker must report an anomaly that is typical of the
-/// database's isolation level.
+/// Checks each history against a stronger isolation level than its database provides. The checker must report an
+/// anomaly that is typical of the weaker level.
 #[test]
 fn weak_isolation_fails_stronger_model() {
     let (txns, schedule) = random_workload(1_000);

@@ -12,8 +12,8 @@ use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
 use crate::results::first_statement;
 use crate::workload::{AnyWorkload, Settings};
 
-/// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read them, not even
-/// `history.txt`.
+/// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read any of them.
+/// `history.txt` does hold the history, but only in a human-readable format.
 const NON_HISTORY_FILES: [&str; 5] = [
     "history.txt",
     "results.edn",
@@ -25,7 +25,7 @@ const NON_HISTORY_FILES: [&str; 5] = [
 /// The history to check, and the workload and settings that the checker needs.
 pub(super) struct Input {
     pub path: PathBuf,
-    /// The run, if `path` is a run directory.
+    /// The stored run, or `None` if `path` is a history file.
     pub run: Option<RunDirectory>,
     /// The run's *record*: the parameters in its `test.json`, if that file exists.
     pub record: Option<RunRecord>,
@@ -129,8 +129,8 @@ impl Input {
 /// Returns the path of the run or history file that the options select.
 fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
     let store = options.store.as_path();
-    // `--test` is either a directory or the index of a run in the *store*, the directory of saved runs. Index 0 is the
-    // oldest run, and -1 is the newest. `find_runs` lists the newest run first.
+    // The *store* is the directory of saved runs. The value of `--test` is either a run's path or a run's index in the
+    // store. Index 0 is the oldest run, and -1 is the newest. `find_runs` lists the newest run first.
     let index = options.test.as_deref().unwrap_or("-1");
     let path = match (&options.path, index.parse::<i64>()) {
         (Some(path), _) => path.clone(),
@@ -178,8 +178,8 @@ fn workload_of_directory(path: &Path, workbench: &Workbench) -> Option<AnyWorklo
     names.find_map(|name| workbench.workloads.find(name.to_str()?).ok())
 }
 
-/// Returns the workload. Its name comes from the first source that has one: the options, the run's record, or the name
-/// of a directory in `path`. Returns an error if the options contradict the record.
+/// Returns the workload. This function looks for the workload's name first in the options, then in the run's record,
+/// and finally among the directory names in `path`. Returns an error if the options contradict the record.
 fn resolve_workload(
     options: &AnalyzeOptions,
     path: &Path,

@@ -103,7 +103,8 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .as_deref()
         .map(RunDirectory::at)
         .transpose()?;
-    // If the input is a run directory with a message log, use those messages to explain the anomalies.
+    // If the input is a run directory, use its recorded messages to explain the first anomaly. A plain history file has
+    // no run directory, so the path is empty.
     let source_dir = directory.unwrap_or(Path::new(""));
     let (messages, mut problems) =
         report::explain_first_anomaly(source_dir, &history, None, Some(&mut results));
@@ -146,8 +147,8 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     Ok(results.verdict().exit_code())
 }
 
-/// Copies three of the run's files to the report directory, because the report displays them: the messages, the node
-/// states and the node logs. Returns a warning for each file that could not be copied.
+/// Copies the run's messages, node states and node logs to the report directory, so that the report can display them.
+/// Returns a warning for each file that could not be copied.
 fn copy_run_logs(run: Option<&RunDirectory>, report_dir: &RunDirectory) -> Vec<String> {
     let files = run.into_iter().flat_map(|run| {
         [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), report_dir.file(name)))

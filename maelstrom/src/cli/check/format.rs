@@ -13,17 +13,17 @@ use eddy_judge::history::{Dialect, Order, Transcript};
 pub(super) struct FormatOptions {
     /// What a field means, such as key=room. The meanings are type, process, f, value, argument, answer, key, from, to,
     /// status, success, failure, indeterminate, found, condition, error, index, time, start, end, duration and ignore.
-    /// read:status=result makes the field "result" a status for reads only. May be repeated
+    /// A prefix limits the meaning to one operation, as in read:status=result. May be repeated
     #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field)]
     field: Vec<Mapping>,
 
-    /// Maps a name in the history to a model operation, such as add=credit. Use ignore=ping to skip "ping". May be
-    /// repeated
+    /// What an operation's name means: add=credit treats "credit" as the model's "add", and ignore=ping skips "ping".
+    /// May be repeated
     #[arg(long, value_name = "OPERATION=NAME", value_parser = parse_operation)]
     operation: Vec<Mapping>,
 
-    /// What an answer or a status means, such as fail=nope, 'info=timeout*' or cas:fail=null. The meanings are ok,
-    /// fail, info (indeterminate), empty (nothing was found) and value. May be repeated
+    /// What an operation's answer or status means, such as fail=nope, 'info=timeout*' or cas:fail=null. The meanings
+    /// are ok, fail, info (indeterminate), empty (nothing was found) and value. May be repeated
     #[arg(long, value_name = "MEANING=ANSWER", value_parser = parse_answer)]
     answer: Vec<Mapping>,
 
@@ -48,7 +48,7 @@ pub(super) struct FormatOptions {
     #[arg(long, value_name = "WHAT", value_enum)]
     cas_returns: Option<CasAnswer>,
 
-    /// Reads may return numbers as strings, such as "1" for 1 [default: inferred for JSON]
+    /// Allow reads to return numbers as strings, such as "1" for 1 [default: inferred for JSON]
     #[arg(long)]
     numbers_as_text: bool,
 
@@ -63,11 +63,11 @@ pub(super) const FORMAT_HEADING: &str = "Input format";
 /// What a compare-and-set returns.
 #[derive(Clone, Copy, ValueEnum)]
 enum CasAnswer {
-    /// The value before the operation
+    /// The value that the operation found (the old value)
     Found,
-    /// The value after the operation
+    /// The value that the operation left (the new value)
     Left,
-    /// A version or other data, if it succeeded
+    /// A version number or other data on success
     Version,
 }
 
@@ -132,7 +132,7 @@ fn parse_mapping(text: &str, setter: Setter, example: &str) -> Result<Mapping> {
 }
 
 impl FormatOptions {
-    /// Reads a file, or standard input for `-`.
+    /// Reads a history from `file`, or from standard input if `file` is `-`.
     pub fn read(&self, file: &Path) -> Result<Transcript> {
         let mut dialect = Dialect::default();
         let mappings: [(&str, &[Mapping], Setter); 4] = [
@@ -160,7 +160,7 @@ impl FormatOptions {
         }
     }
 
-    /// Returns the format options that depend on the model. The checker applies these options. The `read` method
+    /// Returns the format options that the checker must apply, because they depend on the model. The `read` method
     /// applies all other format options while it parses the file.
     pub fn checker_options(&self) -> Options<'static> {
         let mut options = Options::default();

@@ -31,7 +31,7 @@ pub(in crate::cli) struct CheckOptions {
     #[arg(long, value_name = "SECONDS", value_parser = values::parse_interval)]
     pub(super) timeout: Option<Duration>,
 
-    /// A read of nil means that the register was empty. By default such a read matches any value
+    /// Assume that a register was empty if a read returns nil. By default such a read matches any value
     #[arg(long)]
     strict_nil: bool,
 
@@ -55,7 +55,7 @@ pub(in crate::cli) struct CheckOptions {
     #[command(flatten)]
     pub(super) format: FormatOptions,
 
-    /// Instead of checking, print each file's inferred format as a line of options
+    /// Instead of checking, print the command-line options that describe each file's inferred format
     #[arg(long, conflicts_with_all = ["json", "timeout"], help_heading = FORMAT_HEADING)]
     pub(super) print_dialect: bool,
 }
@@ -69,7 +69,8 @@ impl CheckOptions {
         options.initial = self.initial.clone().unwrap_or_default();
         options.overdrafts = self.overdrafts;
         options.total = self.total;
-        // Only the JSON output shows details for valid keys. Without `--json`, the checker need not compute them.
+        // Only the JSON output shows details for keys that pass the check. Without `--json`, the checker need not
+        // compute those details.
         options.verdicts_only = !self.json;
         options
     }

@@ -44,7 +44,7 @@ pub(super) fn to_json(model: &NamedModel, outcomes: &[(&PathBuf, FileOutcome)]) 
             "results": outcome.results,
         })
     });
-    // The overall verdict is the most severe one, which is the maximum.
+    // The overall verdict is the most severe one. `Verdict` is ordered by severity.
     let verdicts = outcomes.iter().filter_map(|(_, outcome)| outcome.verdict);
     json!({
         "verdict": verdicts.max().unwrap_or(Verdict::Unknown).name(),

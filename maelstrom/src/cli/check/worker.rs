@@ -26,8 +26,9 @@ const STACK_BYTES: usize = 64 << 20;
 enum Report {
     /// The verdict for one key of the current history.
     Key(String, Verdict),
-    /// The checker has found no anomaly in the current history, and is starting a long search for a valid order of the
-    /// operations. If the timeout expires during this search, the history is reported as valid, with a caveat.
+    /// The checker has found no anomaly in the current history so far. It is now starting a long search for a valid
+    /// order of the operations. If the timeout expires during this search, the history is reported as valid, with a
+    /// caveat.
     Searching,
     /// The check of the current history has finished.
     Done(FileOutcome),
@@ -42,7 +43,7 @@ pub(super) struct FileOutcome {
     pub operations: usize,
     /// Why the history is not valid, or why it has no verdict.
     pub explanation: Option<String>,
-    /// Notes on the checker's assumptions, and on the command-line options that override those assumptions.
+    /// Notes that tell the user what the checker assumed, and which command-line options override those assumptions.
     pub remarks: Vec<String>,
     /// The anomalies that the checker found, as a JSON array.
     pub findings: Json,
@@ -53,7 +54,7 @@ pub(super) struct FileOutcome {
 impl CheckOptions {
     fn check_files(&self, reports: &Sender<(usize, Report)>) {
         for (file_index, file) in self.files.iter().enumerate() {
-            // Ignore a failed send, which happens if the receiver was dropped after the timeout.
+            // Ignore send errors. They occur if the timeout has expired and the main thread has dropped the receiver.
             let report = |report| drop(reports.send((file_index, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
             let on_search = || report(Report::Searching);

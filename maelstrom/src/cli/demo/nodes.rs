@@ -1,4 +1,4 @@
-//! The broadcast node of `eddy demo`, in a broken and a fixed version.
+//! The broadcast node that `eddy demo` tests. It has two versions: one is broken, and the other fixes the bug.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -20,13 +20,14 @@ const PROGRAM: &str = "glomers-book";
 /// spans several seconds.
 const LATENCY_MS: u64 = 50;
 
-/// Pairs of an algorithm and the challenge that demonstrates it. The algorithm's name is an alias for the challenge.
+/// Alternative names for challenges, as `(algorithm, challenge)` pairs. For example, `eddy live raft` runs the `lin-kv`
+/// challenge.
 const ALGORITHM_ALIASES: [(&str, &str); 1] = [("raft", "lin-kv")];
 
 /// Serves a web page that simulates a challenge.
 ///
-/// `options.node_args` holds the challenge's name and, optionally, a step. Each challenge has a lesson that develops a
-/// solution in steps, and the page starts at the given step.
+/// Each challenge has a lesson that develops a solution in steps. `options.node_args` holds the challenge's name and,
+/// optionally, the step that the page shows first.
 ///
 /// # Errors
 ///
@@ -62,6 +63,7 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
     let workload = workloads.find(|workload| challenge["workload"] == workload.name());
     let page_data = PageData {
         title: format!("{requested_name}, simulated"),
+        // The page's script expects the parameters under this name.
         question,
         requests: workload.map_or_else(Vec::new, |workload| workload.requests()),
         steps: challenge["steps"].clone(),
@@ -111,7 +113,7 @@ impl BookProcess {
     }
 
     fn send_request(&mut self, request: &str) -> Result<String> {
-        // Serialize the request again, so that it fits on one line.
+        // The request must be on one line. Parsing and reserializing it removes any line breaks.
         let request: Json = serde_json::from_str(request)?;
         let child_stdin = self
             .child

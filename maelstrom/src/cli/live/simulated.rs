@@ -11,15 +11,16 @@ use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
 use eddy_bench::host::{Interrupts, SupervisedHost};
 
-/// Shows the cluster in a browser until the user presses Ctrl-C. Each time the user issues a command, such as injecting
-/// a fault, the browser requests a new simulated run. After Ctrl-C, this function replays the last run, stores its
-/// results, and returns its exit code.
+/// Shows the cluster in a browser until the user presses Ctrl-C. The user can issue commands, for example to inject a
+/// fault. After each command, the browser requests a new simulated run that includes all commands so far. After Ctrl-C,
+/// this function replays the last run, stores its results, and returns its exit code.
 pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u8> {
     SupervisedHost::check_available()?;
     let interrupts = Interrupts::watch()?;
     let options = &spec.config;
     let seed = options.first_seed();
-    // The default `Reduction` removes nothing, so this lists all of the test's scheduled commands.
+    // List all of the test's scheduled commands. A `Reduction` selects the parts of a run that remain after shrinking,
+    // and the default one keeps everything.
     let commands = Reduction::default().kept_commands(spec.commands.clone().unwrap_or_default());
     let first_request = RunRequest {
         commands: commands
@@ -27,7 +28,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             .map(|command| command.to_line() + "\n")
             .collect(),
         // Omit the seed if it is too large for a JavaScript number. The run still uses that seed, because `seed_of`
-        // falls back to it.
+        // (below) falls back to it when a request has none.
         seed: Some(seed.0).filter(|seed| *seed < 1 << f64::MANTISSA_DIGITS),
         seconds: options
             .time_limit

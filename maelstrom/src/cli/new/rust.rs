@@ -13,8 +13,8 @@ pub(super) enum Source {
 }
 
 impl Source {
-    /// Parses `argument`, the value of `--glomers`. Without that option, returns the repository that Eddy was built
-    /// from.
+    /// Parses `argument`, the value of `--glomers`. If the option was not given, returns the repository from which this
+    /// Eddy binary was built.
     pub fn find(argument: Option<&str>) -> Result<Source, String> {
         match argument {
             Some(address) if address.contains("://") => Ok(Source::Git(address.to_owned())),
@@ -44,8 +44,8 @@ impl Source {
         Some(Source::Clone(directory))
     }
 
-    /// Returns the `git = "..."` or `path = "..."` part of a dependency in `Cargo.toml`. `path` is the crate's
-    /// directory within the repository, and is empty for the root crate.
+    /// Returns the `git = "..."` or `path = "..."` part of a dependency in `Cargo.toml`. `crate_dir` is the
+    /// dependency's directory within the repository. It is empty for the root crate.
     fn dependency_location(&self, path: &str) -> String {
         let (key, location) = match self {
             Source::Git(address) => ("git", address.clone()),
@@ -81,7 +81,7 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
         "../../../starters/rust": "src/lib.rs" "src/main.rs" "tests/simulated.rs" "suites.toml" "manifest.toml";
     };
     let instantiate = |(path, text)| match path {
-        // The template has a different name so that Cargo does not mistake it for a manifest of this repository.
+        // The template is not named `Cargo.toml`, because Cargo would then treat it as a crate in this repository.
         "manifest.toml" => ("Cargo.toml", fill_template(text)),
         path => (path, fill_template(text)),
     };

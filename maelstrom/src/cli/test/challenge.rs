@@ -23,7 +23,7 @@ use crate::views::{junit, seeds};
 /// If the first positional argument names a challenge, removes the argument and returns the challenge.
 ///
 /// If the user selects a workload with `-w`, positional arguments go to the node program, as they do in Maelstrom. In
-/// that case, a challenge is recognized only if its name comes directly after `test`.
+/// that case, a challenge's name must come directly after the word `test`, as in `eddy test 3c`.
 ///
 /// # Errors
 ///
@@ -46,8 +46,8 @@ pub(super) fn take_challenge_argument(
         is_directly_after_test || name.starts_with(|c: char| c.is_ascii_digit());
     let mut suites = match Suite::named(name) {
         Ok(suites) => suites,
-        // `--swarm` generates a random cluster, load and faults for each seed. It does not need a suite's options, so
-        // it also accepts the name of a workload that has no suite.
+        // `--swarm` generates a random cluster, load and faults for each seed. It therefore needs no predefined suite,
+        // and accepts the name of any workload.
         Err(_) if config.swarm && workbench.workloads.find(name).is_ok() => {
             vec![Suite::of_workload(name)]
         }
@@ -137,8 +137,8 @@ pub(super) fn run(
     let seed_to_shrink = failed_run
         .and_then(|run| run.seed)
         .filter(|_| reporting.shrink);
-    // Shrinking reduces a failed run to a minimal example and reports the same failure again. So if a run is about to
-    // be shrunk, omit its details here.
+    // Shrinking reduces a failed run to a minimal example, and prints that example's details. If a run is about to be
+    // shrunk, omit the details here, so that the failure is not reported twice.
     report.print(seed_to_shrink.is_none().then_some(detail_index));
     let cases = junit::suite_cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
@@ -148,6 +148,7 @@ pub(super) fn run(
             seed,
             reporting,
         )? {
+            // No smaller run was found, so print the details of the original run after all.
             print("");
             report.print(Some(detail_index));
         }

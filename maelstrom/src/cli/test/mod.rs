@@ -74,7 +74,7 @@ pub(super) struct TestCommand {
     #[arg(long, display_order = 1)]
     watch: bool,
 
-    /// The test harness [default: `eddy`, but a challenge or --swarm uses `simulated` if possible]
+    /// The test harness [default: `eddy`. With a challenge or --swarm, the default is `simulated` if possible]
     #[arg(long, value_enum, help_heading = "Runs and seeds")]
     bench: Option<Bench>,
 

@@ -1,4 +1,4 @@
-//! Implements `eddy test --watch`, which reruns a test whenever the program changes.
+//! Implements `eddy test --watch`, which reruns a test whenever the node's program changes.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -27,14 +27,15 @@ pub(super) fn run_on_every_change(
 ) -> Result<u8> {
     let interrupts = Interrupts::watch()?;
     let program = config.program();
-    // A *stamp* consists of a file's size and modification time. The list starts with the program's stamp, followed by
-    // one entry for each node argument.
+    // A *stamp* consists of a file's size and modification time. In each list of stamps, the first entry is for the
+    // program, and the remaining entries are for the program's arguments.
     let mut tested_stamps = program_and_argument_stamps(config);
     let mut code = run_test()?;
     let mut previous_runs = PreviousRuns::default();
-    // If a node argument is the path of a file, that file is watched too. However, the node itself may write to the
-    // file, and such a change must not trigger a rerun. A change is attributed to the node if it happens during the
-    // first test, or if the file also changed during the previous test. Any other change counts as an edit by the user.
+    // If an argument is the path of a file, that file is watched too. However, the node itself may write to the file,
+    // and such a write must not trigger a rerun. If a file changes during two consecutive tests, assume that the node
+    // made the second change. Assume the same for a change during the very first test, which is why these flags start
+    // as `true`. Treat any other change as an edit by the user.
     let mut changed_in_previous_test = vec![true; config.node_args.len()];
     while !interrupts.arrived() {
         previous_runs.delete_if_superseded();

@@ -44,7 +44,7 @@ pub(super) fn run(
         }
         _ => {}
     }
-    // Check the program under test first, so that a missing program is reported before the errors below.
+    // `config.command()` fails if the program under test is missing. Report that error before any of the errors below.
     config.command()?;
     if config.is_simulated() {
         SupervisedHost::check_available()?;
@@ -60,16 +60,17 @@ pub(super) fn run(
     let task = Task {
         suite: Suite::of_workload(config.workload()),
         config,
-        // `Survey` runs many seeds and counts their failures. `Show` prints each run to the console.
+        // `Purpose::Survey` runs many seeds and counts the failures. `Purpose::Show` prints each run to the console.
         purpose: if has_seeds {
             Purpose::Survey
         } else {
             Purpose::Show(reporting.clone(), workbench.clone())
         },
     };
+    // Choose a harness for the task. The result has one job per task, so `jobs[0]` is the only job.
     let harness = HarnessChoice::choose(&[task], preferences, workbench)?;
-    // A *swarm* searches for a failure in many short random runs. If real time was chosen automatically for a swarm,
-    // tell the user why. There is only one job, because there is only one task.
+    // A *swarm* searches for a failure in many short random runs. If the user did not select a harness and the swarm
+    // will run in real time, explain why.
     if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {
         eprint_line(&harness.announcement);
     }
@@ -81,7 +82,7 @@ pub(super) fn run(
     if reporting.shrink && has_seeds && harness.jobs[0].bench != Bench::Simulated {
         return Err(usage_error(SHRINK_NEEDS_SIMULATION));
     }
-    // Catch signals such as Ctrl-C for the rest of this function, which covers all runs and all reports.
+    // Catch signals such as Ctrl-C until this function returns, that is, during all runs and while writing reports.
     let _interrupts = Interrupts::watch()?;
     let (job, start_time) = (&harness.jobs[0], ZonedDateTime::now());
     // While `is_incomplete` is true, the JUnit report includes a placeholder error. That error makes CI fail if Eddy is
@@ -102,7 +103,8 @@ pub(super) fn run(
     if !has_seeds {
         return Ok(maelstrom_exit_code(&result));
     }
-    // If the last run failed without revealing a bug in the program, report an error instead of a verdict.
+    // A run can fail without revealing a bug in the program, for example if the run has no verdict. If the last run
+    // failed in that way, return an error.
     if let Some(last_run) = runs
         .last()
         .filter(|run| run.has_failed() && run.bug_reason().is_none())
@@ -123,6 +125,7 @@ pub(super) fn run(
         )),
         Output::Summary => print(&report.to_text()),
     }
+    // With `--shrink`, shrink the failing runs that were stored on disk.
     for run in runs
         .iter()
         .filter(|run| reporting.shrink && run.directory.is_some())

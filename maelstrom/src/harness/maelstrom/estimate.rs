@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::harness::job::Job;
 
 /// The time that a run needs in addition to its time limit. It covers JVM startup, the final reads and the analysis.
-/// The value is the mean overhead of the eight broadcast test suites, measured on two idle cores.
+/// The value is the mean overhead of eight tests of the broadcast workload, measured on two idle cores.
 const OVERHEAD: Duration = Duration::from_secs(20);
 
 /// Tracks the progress of sequential runs.
@@ -33,8 +33,9 @@ impl Estimate {
     }
 
     /// Records the start of a run that should take `run_s` seconds, and returns the remaining time as text.
-    /// `remaining_s` is the expected duration of this run and all later runs. It is corrected by the slowdown observed
-    /// so far: if the finished runs took twice as long as expected, the estimate doubles.
+    /// `remaining_s` is the expected duration of this run and all later runs. The estimate is `remaining_s` multiplied
+    /// by the slowdown observed so far. For example, if the finished runs took twice as long as expected, the estimate
+    /// doubles.
     fn advance(&mut self, run_s: f64, remaining_s: f64, now: Instant) -> String {
         let slowdown = self.start_time.map_or(1.0, |start_time| {
             (now - start_time).as_secs_f64() / self.expected_elapsed_s

@@ -7,8 +7,8 @@ use anyhow::{Result, bail};
 use eddy_bench::host::is_executable;
 use eddy_bench::text::list;
 
-/// The path of the launcher that `make maelstrom` installs, relative to the project root. A *launcher* is the script or
-/// JAR file that starts Maelstrom.
+/// Where `make maelstrom` installs the *launcher*, which is the script or JAR file that starts Maelstrom. The path is
+/// relative to the project root.
 const INSTALL_PATH: &str = "maelstrom/upstream/maelstrom/maelstrom";
 
 /// The advice to print if Maelstrom is not installed.
@@ -54,7 +54,7 @@ const GNUPLOT: Tool = Tool {
 };
 
 /// Graphviz is required because Elle, Jepsen's transaction checker, draws each dependency cycle that it finds. If
-/// drawing fails, an invalid run is reported as unknown.
+/// drawing fails, the verdict is `unknown` instead of `invalid`.
 const DOT: Tool = Tool {
     program: "dot",
     version_flag: "-V",

@@ -1,5 +1,5 @@
-//! Tracks the queue length and the utilization of each node in the `jobs` workload. Every node is a *worker*, but a job
-//! may run on a different node than the one that it was submitted to.
+//! Tracks the queue length and the utilization of each node in the `jobs` workload. Every node is a *worker* that runs
+//! jobs. A client submits a job to one node, but the job may run on another node.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -57,8 +57,8 @@ impl JobTracker {
         drop_old_entries(&mut self.recent_jobs, |(at, ..)| *at < window_start);
     }
 
-    /// Returns the average fraction of a worker's slots that were in use during the last `WINDOW`. A slot runs one job
-    /// at a time.
+    /// Returns the fraction of a worker's *slots* that were busy, averaged over the last `WINDOW`. Each slot runs one
+    /// job at a time.
     fn utilization(&self, index: usize) -> f64 {
         let worker_jobs = self
             .recent_jobs
@@ -89,6 +89,7 @@ impl Tracker for JobTracker {
         let worker_name = completion.value.get("worker").and_then(Value::as_str);
         let worker_name = worker_name.filter(|_| completion.kind == Kind::Ok);
         if let Some(worker) = worker_name.and_then(|name| self.index_of(name)) {
+            // `units` is the amount of work in the job.
             let units = invocation.value.get("units").and_then(Value::as_int);
             let units = u64::try_from(units.unwrap_or_default()).unwrap_or_default();
             self.workers[worker].completed_count += 1;

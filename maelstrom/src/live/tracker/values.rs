@@ -1,4 +1,5 @@
-//! Tracks how up to date each node's replica of a set or a counter is, based on the results of client reads.
+//! Tracks how far each node lags behind in the set and counter workloads. The results of client reads show what each
+//! node has received.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,11 +12,12 @@ use crate::history::{Kind, Operation};
 /// value is *overdue*.
 const OVERDUE_THRESHOLD: Duration = Duration::from_secs(1);
 
-/// The tracker samples at most one read per node in this interval. It skips the other reads, because the result of a
-/// read can be large.
+/// The minimum time between two sampled reads of the same node. `SetTracker` skips the reads in between, because the
+/// result of a read can be large and expensive to process.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Tracks a set: its acknowledged values, and how many of those values each node returned in its last read.
+/// Tracks a set. A value is *acknowledged* once a client's request to add it has succeeded. The tracker records how
+/// many acknowledged values each node returned in its last read.
 #[derive(Default)]
 pub(super) struct SetTracker {
     /// Each acknowledged value, with the time of its acknowledgement.

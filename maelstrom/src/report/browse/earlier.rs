@@ -1,7 +1,7 @@
-//! Regenerates the pages of a run's HTML report if an earlier version of Eddy wrote them. The new pages are rendered
-//! from the run's recorded data.
+//! Regenerates report pages that were written by an earlier version of Eddy. The new pages are rendered from the run's
+//! stored data.
 //!
-//! Checking a history can take minutes, so pages that would need a checker are not regenerated.
+//! A page is not regenerated if that would require checking the history again, because a check can take minutes.
 
 use std::path::Path;
 
@@ -18,7 +18,7 @@ pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result
     let name = page.file_name()?.to_str()?;
     let run = RunDirectory::open(page.parent()?);
     let can_regenerate = matches!(name, "messages.html" | "timeline.html");
-    // Earlier versions of Eddy did not write this tag.
+    // Earlier versions of Eddy did not write an import map (a `<script type="importmap">` element).
     let is_outdated = !String::from_utf8_lossy(stored_bytes).contains(modules::IMPORT_MAP_TAG);
     let has_records = run.file(MESSAGES_FILE).is_file() && run.file("test.json").is_file();
     (can_regenerate && is_outdated && has_records).then(|| render_page(&run, name))

@@ -12,7 +12,8 @@ use crate::results::{Metric, format_metric_value};
 /// The style sheet for the list of runs.
 pub(super) const STYLE: &str = include_str!("../assets/list/list.css");
 
-/// The page's JavaScript module. It filters and sorts the list, and lets the user compare two selected runs.
+/// The page's JavaScript modules. The only one, `list.js`, filters and sorts the list, and lets the user compare two
+/// selected runs.
 const MODULES: [Module; 1] = files! { "../assets/list": "list.js"; };
 
 /// Renders a table of `runs` with its controls.
@@ -49,8 +50,9 @@ fn render_row(run: &ListedRun) -> Markup {
             .metric(&metric)
             .map(|value| format_metric_value(&metric, value))
     };
-    // Show stable latencies, which are stored in the run's results. A value's *stable latency* is the time until every
-    // read returns the value. Request latencies are not available, because this page does not load histories.
+    // In a workload such as broadcast, a value's *stable latency* is the time until every read returns that value. The
+    // run's results contain the median and maximum stable latency. The page omits request latencies, because computing
+    // them would require loading each run's history.
     let stable_latency = format_metric(Metric::Median).zip(format_metric(Metric::Max));
     let ok_percent = stored.metric(&Metric::Ok).map(|ok| rounded(100.0 * ok, 2));
     let seed = stored.record.as_ref().and_then(RunRecord::known_seed);

@@ -19,8 +19,8 @@ use crate::results::StoredRun;
 /// A stored run and its path.
 #[derive(Clone, Debug)]
 pub(super) struct ListedRun {
-    /// The run's directory relative to the store, in the form `WORKLOAD/TIME`. If Maelstrom performed the run, the path
-    /// starts with [`MAELSTROM_STORE`], the subdirectory in which Maelstrom saves its runs.
+    /// The run's directory relative to the store, in the form `WORKLOAD/TIME`. Maelstrom saves its runs in a separate
+    /// subdirectory, so their paths have the extra prefix [`MAELSTROM_STORE`].
     pub path: String,
     /// The run's options and outcome.
     pub stored: StoredRun,
@@ -71,7 +71,7 @@ fn modification_time(path: &Path) -> Option<SystemTime> {
     fs::metadata(path).ok()?.modified().ok()
 }
 
-/// A cache of the runs in a store. A finished run is read only once.
+/// A cache of the finished runs in a store.
 #[derive(Default)]
 pub(super) struct RunCache {
     /// The cached runs, keyed by directory. Each run is stored with the modification time of its `results.edn`, and is

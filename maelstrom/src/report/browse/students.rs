@@ -1,9 +1,9 @@
 //! Reports each student's best attempt at each official test, as a web page and as CSV. An *official test* is the test
 //! that Fly.io prescribes for a challenge.
 //!
-//! A student is identified by the run's label (`eddy test --label`), or by the program's command line if there is no
-//! label. An *attempt* consists of all runs of one build of the student's program. If one of those runs fails, the
-//! attempt fails, even if another run passes by luck.
+//! A run's label (`eddy test --label`) identifies the student. If a run has no label, the program's command line is
+//! used instead. An *attempt* consists of all runs of one test with the same build of the student's program. A single
+//! failing run makes the attempt fail, because the other runs may have passed by luck.
 //!
 //! A run whose options match no official test does not count toward any challenge. Such runs are listed separately.
 
@@ -57,18 +57,19 @@ impl Test<'_> {
 
 /// The outcome of a student's attempt at one test.
 struct Attempt<'a> {
-    /// The run that the report links to. It is a failing run if there is one.
+    /// The run that the report links to. If any run of the attempt failed, the report links to a failed run.
     run: &'a ListedRun,
     status: &'static str,
     /// The reason why the attempt does not count as a solution, if known.
     cause: Option<String>,
-    /// How many times the student ran the test, with any build.
+    /// How many times the student ran the test. For a best attempt, this includes the runs of the other attempts.
     run_count: usize,
 }
 
 impl<'a> Attempt<'a> {
     fn from_run(run: &'a ListedRun) -> Attempt<'a> {
-        // For a valid run, `cause` returns a bug that the checker's verdict does not reflect, if there is one.
+        // A run can reveal a bug, such as two leaders, even if the checker's verdict is valid. `cause` then describes
+        // that bug.
         let has_bug = run.stored.status() == "valid" && run.stored.cause().is_some();
         Attempt {
             run,
@@ -82,7 +83,8 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Assesses the runs of one build. `runs` must be sorted newest first.
+    /// Combines the runs of one build into an attempt. `suite` defines what the test requires. `runs` must be sorted
+    /// newest first.
     fn from_runs(runs: &[&'a ListedRun], suite: &Suite) -> Attempt<'a> {
         let (finished_runs, results): (Vec<&ListedRun>, Vec<_>) = runs
             .iter()
@@ -124,7 +126,7 @@ type BestAttempts<'a> = BTreeMap<(&'a str, Test<'a>), Attempt<'a>>;
 
 /// Finds the best attempts among `runs`, which must be sorted newest first. The newest attempt wins a tie.
 fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> BestAttempts<'a> {
-    // Group the runs by student, test and build. Runs of unofficial tests are not grouped.
+    // Group the runs by student, test and build. Each run of an unofficial test gets a group of its own.
     let mut run_groups: Vec<((&str, Test<'_>), Vec<&ListedRun>)> = Vec::new();
     for run in runs {
         let student = run.label().unwrap_or(&run.stored.program);
@@ -325,6 +327,8 @@ mod tests {
             program_stamp: Some("1@2".to_owned()),
             ..record("Ed", 25)
         };
+        // The limit is 30 messages per operation in challenge 3d, and 20 in 3e. Ed's two runs use the same build, so
+        // they form one attempt. Bob's builds are unknown, so each of his runs is a separate attempt.
         let runs = [
             valid_run(same_build_record.clone(), 24.0),
             valid_run(same_build_record, 31.0),

@@ -1,9 +1,10 @@
-//! Tests `Browser`, the website for browsing a *store* (a directory that holds the results of test runs).
+//! Tests the website for browsing a *store* (a directory that holds the results of test runs).
 
 use super::*;
 
-/// Creates a store with four runs, and the website that serves it. From oldest to newest, the runs have the statuses
-/// `valid`, `unknown`, `aborted` and `died`. A run has *died* if it stopped without writing a result.
+/// Creates a store with four runs, and a `Browser` for it. A `Browser` serves a store as a website. From oldest to
+/// newest, the runs have the statuses `valid`, `unknown`, `aborted` and `died`. A run has *died* if it stopped without
+/// writing a result.
 fn create_store_and_browser() -> (tempfile::TempDir, Browser) {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path().join("store");
@@ -163,8 +164,8 @@ fn create_legacy_store() -> (tempfile::TempDir, String) {
     (directory, name)
 }
 
-/// The website regenerates two pages of an old run: the *player* (`messages.html`), which replays the run's messages,
-/// and the timeline. It serves the stored index page unchanged.
+/// For an old run, the website regenerates the timeline and the *player* (`messages.html`). The player is the page that
+/// replays the run's messages. The stored index page is served unchanged.
 #[test]
 fn legacy_player_and_timeline_are_regenerated() {
     let (directory, run) = create_legacy_store();

@@ -51,7 +51,8 @@ fn comparison_covers_options_metrics_latencies_and_verdicts() {
     );
     assert_eq!(values("ok-fraction"), ["1", "0.667"]);
     assert_eq!(find("ok-fraction").changes[1], "-33.3 %");
-    // The row "read max" is the maximum latency of a read, in milliseconds. History entries are 10 ms apart.
+    // The row "read max" is the maximum read latency, in milliseconds. History entries are 10 ms apart, so the read
+    // takes 10 ms in run `a` and 30 ms in run `b`.
     assert_eq!(values("read max"), ["10", "30"]);
     assert_eq!(find("read max").changes[1], "× 3");
 

@@ -1,6 +1,5 @@
-//! Renders the section about the adversary on the main page of a run's HTML report. The adversary is a fault injector
-//! that observes the run and attacks the most important node, such as the leader. Each action of the adversary is
-//! called a *move*.
+//! Renders the adversary section of a run's HTML report. The *adversary* is a fault injector that observes the run and
+//! attacks the most important node, such as the leader. Each action of the adversary is called a *move*.
 
 use eddy_bench::explanation::Explanation;
 use eddy_bench::text::counted;
@@ -9,13 +8,13 @@ use maud::{Markup, html};
 
 use crate::history::History;
 
-/// The maximum number of moves to show outside the collapsed list. The adversary attacks repeatedly, and each attack
+/// The maximum number of moves that are visible when the page opens. The adversary attacks repeatedly, and each attack
 /// takes several moves. This limit covers about five attacks.
 const VISIBLE_MOVES: usize = 20;
 
-/// Renders up to two lists of moves. If `explanation` describes an anomaly, the first list shows the last moves before
-/// that anomaly. The second list is collapsed and shows all moves. It is omitted if the first list is already complete.
-/// Renders nothing if the run had no adversary.
+/// Renders up to two lists of moves. If `explanation` describes an anomaly, a visible list shows the moves that led up
+/// to the anomaly. A second, collapsed list shows all moves, but is omitted if all moves are already visible. Renders
+/// nothing if the run had no adversary.
 pub(super) fn render_moves(history: &History, explanation: Option<&Explanation>) -> Markup {
     let all_moves = adversary_moves(history);
     let events = explanation

@@ -16,7 +16,7 @@ use crate::history::{History, Kind, Operation};
 const MAX_LISTED_OPERATIONS: usize = 5;
 /// The maximum number of groups in the table.
 const MAX_GROUPS: usize = 40;
-/// The maximum length of an error, in characters.
+/// The maximum length of an error message in the table, in characters.
 const MAX_ERROR_CHARS: usize = 200;
 
 /// The key of a group: the function, the outcome and the kind of error. The outcome is `None` if the operation never
@@ -51,7 +51,7 @@ fn group_unsuccessful_operations(history: &History) -> Vec<(GroupKey, Group<'_>)
 /// Returns the kind of an error without the details. For example, the kind of `[:timeout "no reply"]` is `:timeout`.
 fn error_kind(error: Option<&Value>) -> String {
     let name = match error {
-        // A string is the message of an exception. Its kind is the text before the first colon.
+        // If the error is a string, it is an exception's message. The kind is the text before the first colon.
         Some(Value::Str(text)) => return text.split(':').next().unwrap_or_default().to_owned(),
         Some(Value::Vector(parts) | Value::List(parts)) => parts.first(),
         other => other,

@@ -8,7 +8,7 @@ const TARGET_TICK_COUNT: f64 = 8.0;
 /// The range of an axis.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::report) enum Scale {
-    /// A linear range from the first number to the second. The first number is zero or negative.
+    /// A linear range. `Linear(a, b)` spans the values from a to b, where a is zero or negative.
     Linear(f64, f64),
     /// A logarithmic range. `Log(a, b)` spans the values from 10^a to 10^b.
     Log(i32, i32),
@@ -47,7 +47,7 @@ impl Scale {
 
     /// Creates a scale that contains 0, `min_value` and `max_value`. `min_value` may be negative.
     pub fn linear_around(min_value: f64, max_value: f64) -> Scale {
-        // Extend the positive side to at least a quarter of the length of the negative side.
+        // Make the positive side of the axis at least a quarter as long as the negative side.
         let to = Scale::linear_above(max_value.max(-min_value / 4.0)).value_at(1.0);
         if min_value >= 0.0 {
             return Scale::linear(to);
@@ -121,8 +121,8 @@ fn labeled_tick(value: f64, step: f64) -> Tick {
     }
 }
 
-/// Returns the labeled tick at 10^`power`, followed by unlabeled ticks at 2 to 9 times that value. The axis ends at
-/// 10^`last_power`, so no unlabeled ticks follow that tick.
+/// Returns the labeled tick at 10^`power`, followed by unlabeled ticks at 2 to 9 times that value. If `power` equals
+/// `last_power`, the axis ends at the labeled tick, so only that tick is returned.
 fn decade_ticks(power: i32, last_power: i32) -> impl Iterator<Item = Tick> {
     let value = 10f64.powi(power);
     let minor_ticks = if power < last_power { 2..10 } else { 2..2 };

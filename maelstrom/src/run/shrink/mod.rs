@@ -1,7 +1,7 @@
 //! Implements `eddy test --shrink`, which searches for the smallest test that still reproduces a failure.
 //!
-//! A simulated run replays exactly, so the search can remove individual operations and faults. A real-time run cannot
-//! be replayed, so the search only reduces the test's options, such as the node count and the time limit.
+//! A simulated run can be replayed exactly, so the search can remove individual operations and faults from it. A
+//! real-time run cannot be replayed, so the search can only lower settings such as the node count and the time limit.
 
 #![expect(
     clippy::disallowed_methods,

@@ -1,16 +1,17 @@
-//! Shrinks a failing real-time test. To *shrink* a test is to search for a smaller test that fails in the same way.
+//! Shrinks a failing test that runs in real time rather than in simulation. To *shrink* a test is to search for a
+//! smaller test that fails in the same way.
 //!
-//! Runs on real processes do not replay exactly. A smaller test, called a *candidate*, therefore runs up to [`TRIALS`]
-//! times. The search keeps the candidate if [`REQUIRED_FAILURES`] of those runs reproduce the failure.
+//! A real-time run cannot be replayed exactly. The search therefore runs each smaller test, called a *candidate*, up to
+//! [`TRIALS`] times. It keeps the candidate if [`REQUIRED_FAILURES`] of those runs reproduce the failure.
 //!
 //! The search is greedy, and always continues from the last candidate that it kept. Each new candidate changes one
 //! option: it has fewer faults, nodes or clients, a shorter time limit, a lower rate or no latency.
 //!
-//! Finally, the search reruns the smallest of the kept candidates with fresh seeds, to compute a [`lower_bound`] on its
-//! failure rate. If none of these runs fails, the search falls back to the candidate that it kept before.
+//! Finally, the search *confirms* the smallest kept candidate: it reruns the candidate with fresh seeds, and computes a
+//! [`lower_bound`] on the failure rate. If all of these runs pass, the search falls back to the next larger candidate.
 //!
 //! The option `--shrink-for` limits the duration of the search. The search stops early if the next run would probably
-//! exceed that limit. It assumes that a run takes as long as the runs of the smallest test so far.
+//! exceed that limit. It estimates the duration of a run from the last candidate that it kept.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -39,11 +40,12 @@ const FINAL_TRIALS: u64 = 5;
 /// The confidence level of the lower bound on the failure rate.
 const CONFIDENCE: f64 = 0.95;
 
-/// The default for `--shrink-for`, the time limit of the search, in seconds.
+/// The default value of `--shrink-for`.
 const DEFAULT_SEARCH_TIME_LIMIT_SECS: u64 = 300;
 
 /// Searches for the smallest test that fails in the same way as `original_run`, and prints the outcome. `spec` and
-/// `seed` are the test and the seed of the original run. If a smaller test was found, returns its last failed run.
+/// `seed` are the test and the seed of the original run. Returns the last failing run of the smallest test, or `None`
+/// if no smaller test was found.
 pub fn shrink_real_time(
     spec: &TestSpec,
     seed: Seed,
@@ -77,7 +79,7 @@ pub fn shrink_real_time(
             let Ok(candidate) = options.resolve(workbench) else {
                 continue;
             };
-            // Stop unless there is time for this candidate's runs and for at least one final run with a fresh seed.
+            // There must be enough time for this candidate's runs, plus at least one confirmation run.
             if !search.has_time_for(REQUIRED_FAILURES + 1) {
                 break 'search;
             }
@@ -112,14 +114,14 @@ pub fn shrink_real_time(
     }
 }
 
-/// A smaller test, with the runs in which it reproduced the failure.
+/// A smaller test that reproduced the failure often enough, and the results of its runs.
 struct Candidate {
     spec: TestSpec,
     trials: Trials,
 }
 
 /// Reruns the candidates with fresh seeds, smallest first. Returns the first candidate that fails again, together with
-/// its new runs. A candidate is also accepted if no time is left to rerun it.
+/// the results of its reruns. If no time is left to rerun a candidate, that candidate is returned unconfirmed.
 ///
 /// The search tries many tests, so some of them reproduce the failure only by chance. Rerunning filters those out.
 fn confirm_smallest<T>(
@@ -136,7 +138,7 @@ fn confirm_smallest<T>(
     })
 }
 
-/// Returns the kinds of fault, such as `partition`, that the explanation of a failed run cites as causes.
+/// Returns the kinds of fault, such as `partition`, that Eddy's diagnosis blames for the failure of `run`.
 fn faults_cited_as_causes(run: &FinishedRun) -> BTreeSet<String> {
     let explanation = run.results.diagnosis();
     explanation.map_or_else(BTreeSet::new, |explanation| {
@@ -146,14 +148,14 @@ fn faults_cited_as_causes(run: &FinishedRun) -> BTreeSet<String> {
 
 /// The state of the search for the smallest test.
 struct Search {
-    /// The kinds of failure in the original run.
+    /// The names of the anomalies, or of the failed checks, in the original run.
     original_failures: BTreeSet<String>,
     /// The kinds of fault that caused the original failure. A failure that is caused by another kind of fault does not
     /// count as a reproduction.
     original_faults: BTreeSet<String>,
     seed: Seed,
     deadline: Instant,
-    /// Roughly how long one run of the smallest test so far takes.
+    /// The estimated duration of one run.
     run_duration: Duration,
     is_interrupted: bool,
     total_runs: u64,
@@ -191,8 +193,8 @@ impl Search {
         !self.is_interrupted && Instant::now() + self.run_duration * runs <= self.deadline
     }
 
-    /// Runs a candidate until it has failed [`REQUIRED_FAILURES`] times, or until too few trials remain to reach that
-    /// number.
+    /// Runs a candidate until it has failed [`REQUIRED_FAILURES`] times. Stops early if the remaining trials are too
+    /// few to produce that many failures.
     fn run_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         while !self.is_interrupted
@@ -285,8 +287,8 @@ impl Search {
     }
 }
 
-/// Returns the smaller variants of a test, each as a description of the change and the changed options. Each variant
-/// reduces one option. Larger reductions come first.
+/// Returns the candidates to try after `spec`, as `(description, options)` pairs. Each candidate reduces one option of
+/// `spec`. Larger reductions come first.
 fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     let (options, settings) = (&spec.config, &spec.settings);
     let mut candidates = Vec::new();
@@ -373,6 +375,7 @@ mod tests {
                 "50 operations per second",
             ]
         );
+        // Index 4 is the candidate "2 nodes".
         let (_, smaller_config) = smaller_tests(&spec).swap_remove(4);
         let spec = smaller_config.resolve(&workbench).unwrap();
         assert_eq!(spec.settings.nodes, ["n0", "n1"]);
@@ -380,7 +383,8 @@ mod tests {
 
     #[test]
     fn unreproducible_candidate_is_discarded() {
-        // Each candidate is represented by the number of its reruns that fail. The smallest candidate is last.
+        // In this test, a candidate is just a number, which says how many reruns will fail. The candidates are listed
+        // from the largest test to the smallest.
         let rerun = |&failed: &u64| Trials {
             count: FINAL_TRIALS,
             failed,

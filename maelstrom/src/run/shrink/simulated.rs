@@ -18,12 +18,13 @@ use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::text::counted;
 use eddy_bench::trace::fault_intervals;
 
-/// Shrinks the failing run for `seed`, then stores and prints the smallest run. Returns whether a smaller run was
-/// found.
+/// Shrinks the failing run that `seed` produces, then stores and prints the smallest run found. Returns `false` if the
+/// search found no smaller run or was interrupted.
 ///
 /// # Errors
 ///
-/// Returns an error if the program cannot be simulated, or if `EDDY_SHRINK` is not a number.
+/// Returns an error if the program cannot be simulated, or if the environment variable `EDDY_SHRINK` is not a number.
+/// That variable sets the search's budget.
 pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
@@ -44,7 +45,7 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     let spinner = progress::counter("runs", reporting.quiet);
     let initial = initial_reduction(spec);
     let shrunk = shrink_replays(replay_budget, initial.clone(), &|reduction| {
-        // The first replay measures the original run, so the time limit applies only to later replays.
+        // The first replay is exempt from the time limit, because it is needed to measure the size of the original run.
         if original_size.get().is_some()
             && time_limit.is_some_and(|limit| start_time.elapsed() > limit)
         {
@@ -97,10 +98,11 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     Ok(true)
 }
 
-/// Returns the reduction with which the search starts. A test may have timed commands, which are requests or faults
-/// that the user scheduled for fixed times. The reduction lists each command explicitly, so that the search can remove
+/// Returns the search's starting point. A test may have *commands*, which are requests or faults that the user
+/// scheduled for fixed times. The returned reduction lists these commands explicitly, so that the search can remove
 /// them one by one.
 fn initial_reduction(spec: &TestSpec) -> Reduction {
+    // `config.shrunk` is set if the user is replaying the result of an earlier search.
     let mut initial = spec.config.shrunk.clone().unwrap_or_default();
     if let (Kept::All, Some(commands)) = (&initial.commands, &spec.commands) {
         initial.commands = Kept::Only((0..commands.len() as u64).collect());

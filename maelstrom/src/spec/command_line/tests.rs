@@ -1,3 +1,5 @@
+//! Tests the conversion between a `TestConfig` and an `eddy test` command line.
+
 use std::collections::BTreeMap;
 
 use proptest::option::of as maybe;
@@ -70,7 +72,8 @@ prop_compose! {
         seed in maybe(any::<u64>()),
         repetition_mode in 0..5,
     ) -> TestConfig {
-        // `--seeds`, `--test-count` and `--shrunk` are mutually exclusive, so `repetition_mode` selects at most one.
+        // `--seeds`, `--test-count` and `--shrunk` are mutually exclusive, so `repetition_mode` selects at most one of
+        // them. Modes 1 and 2 use `--seeds`, mode 3 uses `--test-count`, and mode 4 uses `--shrunk`.
         let seeds = [(1, Seeds::Count(3)), (2, Seeds::Range(4..=9))].into_iter().find(|choice| choice.0 == repetition_mode);
         TestConfig {
             seeds: seeds.map(|choice| choice.1),

@@ -1,5 +1,6 @@
 //! Prints the results table of `eddy suite` incrementally. The table has one row per *suite*, which is a named test of
-//! one program. A Maelstrom run takes almost a minute, so each row is printed as soon as it is ready.
+//! one program. A single run under Maelstrom takes almost a minute, so the rows appear one by one instead of all at the
+//! end.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +55,7 @@ impl RowPrinter {
         let mut table = columns
             .table(&[result])
             .with_widths(estimate_widths(&columns, &program_suites));
-        // If some operations did not succeed and the table has no column for that metric, report it in a note.
+        // If the fraction of successful operations is below 1 and has no column of its own, show it in a note.
         let ok_fraction = result.worst(&Metric::Ok);
         if ok_fraction.is_some_and(|fraction| fraction < 1.0)
             && !columns.metrics.contains(&Metric::Ok)
@@ -79,7 +80,7 @@ fn estimate_widths(columns: &Columns, program_suites: &[&SuiteResult]) -> Vec<us
         let cells = columns.cells(result);
         widths.resize(cells.len(), 0);
         for (width, cell) in widths.iter_mut().zip(cells) {
-            // A dash is the placeholder for a value that is not known yet.
+            // A dash stands for a value that is not known yet. Leave enough room to replace the dash with the value.
             let padding = if cell.starts_with('–') {
                 VALUE_CHARS - 1
             } else {
@@ -108,7 +109,7 @@ mod tests {
         let empty_result =
             |result: &SuiteResult| SuiteResult::new(result.suite.clone(), result.bench, Vec::new());
         let mut rows = RowPrinter::new(results.iter().map(empty_result).collect());
-        // Row 2 must wait for row 1, and the second result for row 0 is ignored.
+        // Row 2 arrives early and must wait for row 1. Row 0 arrives twice, and the duplicate is ignored.
         let parts = [0, 2, 1, 0].map(|row_index| rows.add_result(row_index, &results[row_index]));
         assert_eq!(parts[0].lines().count(), 2);
         assert_eq!((&*parts[1], &*parts[3]), ("", ""));

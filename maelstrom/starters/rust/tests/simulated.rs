@@ -1,7 +1,8 @@
-//! Tests the node in a simulated cluster, in virtual time. The test runs once for each of several random seeds. To try
-//! more seeds, run `EDDY_SEEDS=1000 cargo test --release`.
+//! Tests the node in a simulated cluster, in virtual time. The test is repeated with several random seeds. To try more
+//! seeds, run `EDDY_SEEDS=1000 cargo test --release`.
 //!
-//! For the documentation of the test API, run @DOCUMENTATION@
+//! The following command opens the documentation of the test API:
+//! @DOCUMENTATION@
 
 use eddy_bench::Test;
 use eddy_bench::nemesis::{Fault, Partition};

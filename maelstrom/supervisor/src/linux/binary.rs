@@ -55,19 +55,21 @@ impl Binary {
         // are stored as 32-bit integers.
         const EXPECTED_INDEX_PREFIX: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
         let (index_address, index) = self.section(".eh_frame_hdr")?;
-        // Skip the next 8 bytes, which hold the address of `.eh_frame` and the number of table entries.
+        // After the prefix, the index holds the address of `.eh_frame` (4 bytes), the number of table entries (4
+        // bytes), and then the table.
         let table = index
             .strip_prefix(&EXPECTED_INDEX_PREFIX)?
             .get(8..)?
             .to_vec();
         let (frames_address, frames) = self.section(".eh_frame")?;
-        // A table entry holds two addresses relative to the index: the function's start, and the function's frame
-        // description entry (FDE).
+        // Each table entry holds two addresses: the start of a function, and that function's frame description entry
+        // (FDE). Both addresses are relative to `index_address`.
         let function_range = |entry: &[u8]| {
             let start = index_address.wrapping_add_signed(i32_at(entry, 0)?.into());
             let fde_address = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
             // An FDE begins with four 32-bit fields: the FDE's length, a pointer to a common information entry, the
-            // function's start (at offset 8), and the function's size (at offset 12).
+            // function's start (at offset 8), and the function's size (at offset 12). The function's start is relative
+            // to the address of its own field.
             let fields = frames.get(fde_address.checked_sub(frames_address)? as usize..)?;
             let fde_function_start =
                 (fde_address + 8).wrapping_add_signed(i32_at(fields, 8)?.into());

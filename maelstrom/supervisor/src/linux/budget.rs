@@ -1,8 +1,8 @@
 //! Limits the CPU time that a *guest* (a supervised program) may use per *virtual second* (a second of simulated time).
 //!
-//! Module `watchdog` aborts a guest that keeps virtual time from advancing at all. The watchdog does not catch a busy
-//! loop that occasionally reads a clock, for example in a garbage collector. Such a loop advances virtual time, but so
-//! slowly that a run would take hours.
+//! The `watchdog` module aborts a guest that keeps virtual time from advancing at all. The watchdog does not catch a
+//! busy loop that occasionally reads a clock (for example, whenever the garbage collector runs). Each of these reads
+//! advances the clock by a tiny amount. Virtual time then passes so slowly that a run would take hours.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -11,20 +11,21 @@ use super::guest::Guest;
 use super::watchdog::cpu_time;
 use crate::Error;
 
-// Each of the following factors is multiplied by `max_cpu_time` (4 s by default). That setting is the CPU time that a
-// guest's thread may use without returning control to the supervisor.
+// Each of the following factors is multiplied by `max_cpu_time` (4 s by default). That setting limits how much CPU time
+// a guest thread may use before it returns control to the supervisor.
 
-/// The CPU time limit per virtual second, as a multiple of `max_cpu_time`. A program that reaches this limit would also
-/// be too slow to run in real time, so a higher limit would only delay the error.
+/// The CPU time limit per virtual second, as a multiple of `max_cpu_time`. By default, the limit is 8 s. A program that
+/// needs this much could not keep up in real time either, so a higher limit would only delay the error.
 const LIMIT_FACTOR: f64 = 2.0;
 
-/// Replaces `LIMIT_FACTOR` during startup, when a runtime may load or compile the program. Startup ends when the guest
-/// first writes to stdout, or after one virtual second.
+/// Replaces `LIMIT_FACTOR` during startup, when a language runtime may need extra time to load or compile the program.
+/// Startup ends when the guest first writes to stdout, or after one virtual second.
 const STARTUP_LIMIT_FACTOR: f64 = 15.0;
 
-/// The real-time delay from the start of a virtual second to the first measurement of CPU time, as a multiple of
-/// `max_cpu_time`. Measuring is slow, and nearly all virtual seconds end before this delay expires, so they need no
-/// measurement.
+/// In each virtual second, the supervisor lets some real time pass before it first measures the CPU time. This constant
+/// is that delay, as a multiple of `max_cpu_time`.
+///
+/// Measuring is slow. Nearly all virtual seconds end before the delay expires, so they need no measurement.
 const FIRST_MEASUREMENT_DELAY_FACTOR: f64 = 0.125;
 
 /// The CPU budget for the current virtual second.
@@ -63,6 +64,7 @@ impl Budget {
 impl Guest {
     /// Returns an error if the guest has exceeded its CPU budget for the current virtual second.
     pub(super) fn check_budget(&mut self) -> Result<(), Error> {
+        // `outputs[0]` is stdout.
         let has_finished_startup =
             self.budget.is_starting && !self.streams.outputs[0].bytes.is_empty();
         if has_finished_startup || self.clock.now() >= self.budget.end {
@@ -88,6 +90,7 @@ impl Guest {
         self.processes
             .values()
             .filter(|process| process.status.is_none())
+            // `leader` is the process's main thread, whose ID is also the process ID.
             .filter_map(|process| cpu_time(&Path::new("/proc").join(process.leader.0.to_string())))
             .sum()
     }

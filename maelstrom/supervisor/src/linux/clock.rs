@@ -2,7 +2,8 @@
 //! that the supervisor shares with the guest, so the guest can read them without trapping into the supervisor.
 //!
 //! *Virtual time* is the simulated time, which the test harness controls. The guest's wall clock and monotonic clock
-//! follow virtual time. They can run slightly ahead of it, because each read advances the clock by one *tick*.
+//! follow virtual time. Each read of a clock also advances that clock by one *tick*, so the clocks can be slightly
+//! ahead of virtual time.
 
 use std::io;
 use std::time::Duration;
@@ -11,24 +12,27 @@ use super::arch;
 use super::kernel::memory::SharedMemory;
 use crate::WALL_CLOCK_ORIGIN;
 
-// The next four constants are byte offsets in the shared memory, whose first page holds code. Both clocks count
-// nanoseconds.
+// The next four constants are byte offsets in the shared memory. The offsets start at 4096, because the first page
+// holds code. The two clocks are stored in nanoseconds.
 pub const WALL_CLOCK_SHM_OFFSET: usize = 4096;
 pub const MONOTONIC_CLOCK_SHM_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 8;
-/// The offset of a counter that holds how many more clock reads the guest may make. The counter is reset to
+/// The offset of a counter that says how many more times the guest may read a clock. The counter is reset to
 /// [`MAX_UNTRACED_READS`] whenever virtual time advances.
 pub const READS_LEFT_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 16;
 /// The offset of the scratch space, where the supervisor stores arguments for a guest's system calls.
 pub const SCRATCH_OFFSET: usize = 8192;
 
 /// The length of a tick, in nanoseconds. A tick exceeds one microsecond for two reasons. First, some programs use
-/// microsecond timestamps as unique IDs. Second, .NET keeps doubling the length of a calibration loop until the loop
-/// takes more than one microsecond. A larger tick would put the clocks further ahead of virtual time.
+/// microsecond timestamps as unique IDs, so two reads must not return the same microsecond. Second, .NET keeps doubling
+/// the length of a calibration loop until the loop takes more than one microsecond. That loop appears to take one tick,
+/// whatever its length.
+///
+/// The tick is not much longer than a microsecond, so that the clocks stay close to virtual time.
 pub const TICK_NANOS: i64 = 1100;
 
 /// How many times a guest may read its clocks while virtual time stands still. After that many reads, the supervisor
-/// assumes that the thread is spinning on the clock, and delays the thread. For comparison, handling a message takes
-/// tens of reads. A larger limit would make spin loops slower to simulate.
+/// assumes that the reading thread is busy-waiting, and delays that thread. For comparison, a guest reads its clocks a
+/// few dozen times to handle one message. A larger limit would make busy-waiting slower to simulate.
 const MAX_UNTRACED_READS: i64 = 500;
 
 /// Expiry times are rounded up to a multiple of this duration, which equals Linux's default timer slack. Timers with
@@ -135,7 +139,7 @@ impl Clock {
         Duration::from_nanos(self.memory.load(WALL_CLOCK_SHM_OFFSET) as u64)
     }
 
-    /// Resets the guest's allowance of clock reads if it is exhausted. Returns whether it was exhausted.
+    /// Returns whether the guest has used up its allowance of clock reads. If so, also resets the allowance.
     pub fn reset_reads_if_exhausted(&self) -> bool {
         let is_exhausted = self.memory.load(READS_LEFT_OFFSET) < 0;
         if is_exhausted {
@@ -150,7 +154,7 @@ impl Clock {
         Deadline::Virtual(self.now.max(reading.saturating_sub(MONOTONIC_ORIGIN)) + timeout)
     }
 
-    /// Returns the exact virtual time of a deadline.
+    /// Returns the virtual time of a deadline, without rounding.
     pub fn time_of(&self, deadline: Deadline) -> Duration {
         match deadline {
             Deadline::Virtual(time) => time,

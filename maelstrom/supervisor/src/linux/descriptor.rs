@@ -22,7 +22,7 @@ pub struct Descriptor {
 ///
 /// When another thread in the supervisor's process forks, the child briefly inherits all duplicates. Suppose that the
 /// guest closes its end of a pipe or socket during that time. The child's copy would keep that end open, so the other
-/// end would see the end-of-file too late.
+/// end would see the end-of-file too late. The barrier prevents this by waiting until the child's copies are gone.
 struct ForkBarrier;
 
 impl Drop for ForkBarrier {

@@ -1,6 +1,6 @@
 //! Patches the code of a *guest* (a program that runs under the supervisor), so that its clocks and random numbers are
-//! simulated. The program itself is patched right after `execve`. A shared library is patched when the guest maps it
-//! into memory.
+//! simulated. The executable is patched right after `execve`. A shared library is patched when the guest maps it into
+//! memory.
 
 use std::fs::File;
 use std::io;
@@ -25,7 +25,7 @@ use super::{denied_error, system_error, unsupported_error};
 /// the `rdseed` instruction, which the supervisor cannot trap.
 const RANDOM_DEVICE_SYMBOL: &str = "_ZNSt13random_device9_M_getvalEv";
 
-/// Returns a `/proc` path that lets a guest open the supervisor's `file`.
+/// Returns a `/proc` path through which a guest can open `file`, one of the supervisor's open files.
 pub fn path_for_guest(file: &File) -> String {
     format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
 }
@@ -34,8 +34,8 @@ impl Guest {
     /// Sets up virtual clocks and seeded random numbers for a new program. The program must be stopped before its first
     /// instruction.
     pub(super) fn prepare_program(&mut self, tracee: Tracee) -> Result<(), Abort> {
-        // Make the program open and map the supervisor's shared memory. That memory holds the virtual clocks, and the
-        // code that replaces the vDSO functions (such as `clock_gettime`).
+        // Inject system calls that map the supervisor's shared memory into the program. That memory holds the virtual
+        // clocks, and replacements for the vDSO functions (such as `clock_gettime`).
         let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
         // Store the path below the stack pointer, where the stack is still unused.
@@ -82,8 +82,8 @@ impl Guest {
         }
     }
 
-    /// Makes the guest's first process trap on system calls (with a seccomp filter) and on reads of the CPU's timestamp
-    /// counter. Child processes inherit both settings.
+    /// Installs two traps in the guest's first process. A seccomp filter traps system calls, and a `prctl` setting
+    /// traps reads of the CPU's timestamp counter. Child processes inherit both traps.
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
         let prctl_arguments = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
@@ -160,8 +160,8 @@ fn symbol_address(library: &ElfBytes<'_, NativeEndian>, name: &str) -> Option<u6
 
 /// Patches each vDSO function to jump to its replacement in the shared memory. `base` is the address of the vDSO.
 fn redirect_vdso(tracee: Tracee, base: u64) -> Result<(), Abort> {
-    // The size of the vDSO is not known in advance, so read one page at a time until the image includes the section
-    // headers.
+    // The size of the vDSO is not known in advance, so read one page at a time until the image can be parsed. Parsing
+    // succeeds once the section headers have been read.
     let mut image = Vec::new();
     let vdso = loop {
         let mut page = [0; 4096];

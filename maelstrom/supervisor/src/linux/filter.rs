@@ -1,9 +1,9 @@
-//! The seccomp filter, which decides whether a system call goes straight to the kernel or stops in the supervisor.
+//! The seccomp filter, which selects the system calls that the supervisor intercepts. The *supervisor* runs a program
+//! (the *guest*) deterministically under ptrace.
 //!
-//! The calls that go straight to the kernel are *untraced*. They do not normally block. They also give the *guest* (the
-//! supervised program) no access to clocks, randomness, real process IDs or real paths. Every other call is *traced*:
-//! it causes a ptrace stop, and the supervisor decides how to handle it. An unexpected call therefore cannot bypass the
-//! supervisor.
+//! *Untraced* calls go straight to the kernel. They do not normally block, and they do not expose clocks, randomness,
+//! real process IDs or real paths. Every other call is *traced*: it causes a ptrace stop, and the supervisor decides
+//! how to handle it. An unexpected call therefore cannot bypass the supervisor.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -46,8 +46,8 @@ const UNTRACED: &[Sysno] = &[
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Filter {
     Standard,
-    /// The filter for a guest whose standard input the supervisor has made non-blocking. Reads from standard input are
-    /// untraced. `fcntl` calls on standard input are traced, because they could reveal the non-blocking mode to the
+    /// The filter to use if the supervisor has made the guest's standard input non-blocking. Reads from standard input
+    /// are untraced. `fcntl` calls on standard input are traced, because they could reveal the non-blocking mode to the
     /// guest.
     PolledStdin,
 }
@@ -100,9 +100,9 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
     ];
     // Each of these calls is untraced if all of its conditions hold. Descriptors 0 to 2 are the standard streams.
     let mut conditional_rules = vec![
-        // Do not trace small writes to a standard stream, because tracing them would add several ptrace stops per
-        // message. Such a write can block if the pipe is full. That is harmless: the write is atomic, so the
-        // supervisor's watchdog thread can interrupt it without side effects.
+        // Do not trace small writes to a standard stream. Guests send their messages that way, so tracing would add
+        // several ptrace stops per message. Such a write blocks if the pipe is full, but the supervisor's watchdog
+        // thread then interrupts it. This is safe, because a write of at most `PIPE_BUF` bytes is atomic.
         (
             write,
             vec![argument(0, Le, 2)?, argument(2, Le, libc::PIPE_BUF as i32)?],

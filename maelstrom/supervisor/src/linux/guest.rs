@@ -37,8 +37,8 @@ pub const EXTERNAL_PARENT_ID: Id = FIRST_ID_RANGE.start - 1;
 /// The virtual ID of the process that adopts orphans.
 pub const INIT_ID: Id = 1;
 
-/// The range from which the first virtual ID is sampled. The range lies above 2²², the highest possible real ID. If a
-/// virtual ID is passed to the kernel by mistake, it therefore cannot refer to an unrelated process.
+/// The ID of the guest's first process is sampled from this range. The range lies above 2²², the highest possible real
+/// ID. A virtual ID therefore cannot refer to an unrelated process, even if it is passed to the kernel by mistake.
 pub const FIRST_ID_RANGE: std::ops::Range<Id> = 5_000_000..9_000_000;
 
 pub struct Guest {
@@ -49,7 +49,7 @@ pub struct Guest {
     pub(super) threads: BTreeMap<Id, Thread>,
     pub(super) processes: BTreeMap<Id, Process>,
     pub(super) timers: Timers,
-    /// `Some` while the guest is a Go program that waits for its standard input in Go's network poller.
+    /// `Some` if the guest is currently a Go program that uses Go's network poller to wait for standard input.
     pub(super) poller: Option<Poller>,
     /// `Some` if preemption is enabled, which lets the supervisor pause a thread in the middle of its work.
     pub(super) preemption: Option<Preemption>,
@@ -61,8 +61,8 @@ pub struct Guest {
     pub(super) entropy_rng: Xoshiro256PlusPlus,
     /// The source of scheduling decisions.
     pub(super) scheduler_rng: Xoshiro256PlusPlus,
-    /// The time of the next wake-up that is not caused by a timeout. It is set when new input arrives, and when the
-    /// guest is suspended.
+    /// The time at which the guest must wake up to handle new input or to end a suspension. Timeouts are tracked
+    /// separately, in `next_timeout`.
     pub(super) pending_wake: Option<Duration>,
     /// The earliest time at which a thread's timeout or a timer expires.
     pub(super) next_timeout: Option<Duration>,
@@ -70,6 +70,7 @@ pub struct Guest {
     pub(super) consecutive_suspensions: u32,
     /// Whether the guest has called `listen` on any socket.
     pub(super) has_listened: bool,
+    /// Whether the guest has created a file or directory in the real file system, where a later run may find it.
     pub(super) has_created_real_files: bool,
     /// The port that the guest requested for each socket. The supervisor binds the socket to an arbitrary free port
     /// instead.
@@ -77,7 +78,7 @@ pub struct Guest {
     pub(super) exit_status: Option<ExitStatus>,
     /// The names of the system calls that failed with `ENOSYS` because the supervisor does not simulate them.
     pub(super) refused_calls: BTreeSet<&'static str>,
-    /// The number of ptrace stops so far.
+    /// The number of times that ptrace has stopped one of the guest's threads.
     pub(super) stops: u64,
 }
 
@@ -139,6 +140,7 @@ impl Guest {
         tracee.set_options().map_err(denied_error("ptrace"))?;
         self.add_process(id, tracee, EXTERNAL_PARENT_ID, id)
             .map_err(denied_error("pidfd_open (Linux 5.6 or later)"))?;
+        // Check that the kernel lets the supervisor duplicate a descriptor of the guest.
         self.descriptor(id, 0)
             .map_err(denied_error("pidfd_getfd (Linux 5.6 or later)"))?;
         self.prepare_program(tracee)?;
@@ -157,7 +159,8 @@ impl Guest {
         }
     }
 
-    /// Returns the number of input bytes that the supervisor has not yet written to the guest's pipe.
+    /// Returns the number of input bytes that are still queued in the supervisor. Unread bytes that are already in the
+    /// guest's pipe are not counted.
     pub fn unread_stdin(&self) -> usize {
         self.streams.input.len()
     }
@@ -181,14 +184,15 @@ impl Guest {
             self.scheduler_rng = Xoshiro256PlusPlus::seed_from_u64(!new_seed);
         }
         self.clock.advance_to(now);
-        // The watchdog aborts a guest that computes for too long at one instant of virtual time.
+        // Reset the watchdog, which aborts a guest that computes for too long at one instant of virtual time.
         self.shared.watchdog.begin_instant();
         self.pending_wake = None;
         let result = self.run_until_idle().and_then(|()| self.check_budget());
         if result.is_err() || self.exit_status.is_some() {
             self.kill();
         }
-        // Preemption starts only once the guest has written to standard output.
+        // Preemption starts only once the guest has written to standard output. Until then, the guest may still be
+        // compiling its program.
         self.begin_preemption_after_output();
         self.update_next_timeout();
         result

@@ -127,8 +127,8 @@ impl Guest {
         Ok(Outcome::Gone)
     }
 
-    /// Waits for an `execve` in a multithreaded process. The call cannot finish until the supervisor has reaped the
-    /// other threads.
+    /// Waits for an `execve` in a multithreaded process. The call kills the other threads, and cannot finish until the
+    /// supervisor has reaped them.
     fn wait_for_multithreaded_exec(&mut self, process: Id, caller: Tracee) -> Result<Stop, Abort> {
         let tracees: Vec<Tracee> = self
             .threads_of(process)
@@ -150,7 +150,7 @@ impl Guest {
                     _ => {}
                 }
             }
-            // Give up if the whole process has exited. Its `status` is set when its leader is reaped.
+            // Give up if the whole process has exited. `remove_reaped_thread` sets `status` when it removes the leader.
             if self.processes[&process].status.is_some() {
                 return Err(Abort::Exiting);
             }
@@ -171,13 +171,14 @@ impl Guest {
             return Ok(Outcome::PROCEED);
         }
         if exit_futex != 0 {
-            // Ignore a bad address, as the kernel does.
+            // Emulate `CLONE_CHILD_CLEARTID`: clear the futex and wake one waiter. Ignore a bad address, as the kernel
+            // does.
             let _ = tracee.write_i32(exit_futex, 0);
             self.wake_futex(process, exit_futex, u32::MAX, 1);
         }
         if id == process {
-            // Keep the leader stopped until all other threads have exited. Once a leader has exited, the supervisor can
-            // no longer duplicate the file descriptors of its process.
+            // Keep the leader stopped until all other threads have exited. The supervisor needs to duplicate the
+            // process's file descriptors, which is possible only while the leader is alive.
             self.thread(id).exit_futex = 0;
             let wait = Wait::new(Event::LastThread, Resume::Proceed).on_signal(None);
             return Ok(Outcome::Wait(wait));
@@ -190,14 +191,15 @@ impl Guest {
         Ok(Outcome::Gone)
     }
 
-    /// Kills a process, reaps its threads and notifies its parent. The process may already be exiting.
+    /// Kills a process, reaps its threads and notifies its parent. It is safe to call this on a process that is already
+    /// exiting.
     pub(super) fn terminate_process(&mut self, process: Id) {
         if let Some(leader) = self.threads.get(&process) {
             // If the process is already exiting, the signal does not change its exit status.
             let _ = leader.tracee.signal_process(libc::SIGKILL);
         }
-        // The kernel reports the leader's exit only after the other threads are reaped. The leader has the lowest ID,
-        // so reap in descending ID order.
+        // The kernel reports the leader's exit only after the other threads are reaped. The leader has the lowest
+        // virtual ID, so reap in descending ID order.
         for id in self.threads_of(process).into_iter().rev() {
             let tracee = self.thread(id).tracee;
             if let Ok(status) = tracee.reap() {
@@ -233,8 +235,8 @@ impl Guest {
         });
     }
 
-    /// Removes a thread that has been reaped, because its real ID is no longer valid. If the thread was the leader of a
-    /// process, records the exit status of that process.
+    /// Forgets a thread that has been reaped. The thread's real ID is no longer valid. If the thread was the leader of
+    /// a process, records the exit status of that process.
     pub(super) fn remove_reaped_thread(&mut self, tracee: Tracee, status: ExitStatus) {
         self.threads.retain(|_, thread| thread.tracee != tracee);
         for (id, process) in &mut self.processes {

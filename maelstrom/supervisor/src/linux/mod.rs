@@ -40,7 +40,7 @@ use preempt::points::SyncPointCache;
 use watchdog::Watchdog;
 
 /// The state that a supervisor shares with its guests. Each guest refers to this state through an `Rc`, so a guest is
-/// not `Send`. That is intended, because only the thread that started tracing a guest may control it.
+/// not `Send`. This is deliberate: ptrace lets only the tracing thread control a guest.
 struct SharedState {
     /// A thread that interrupts a guest if the guest runs or blocks for too long without a ptrace stop.
     watchdog: Watchdog,
@@ -48,7 +48,8 @@ struct SharedState {
     max_cpu_time: Duration,
     mounts: RefCell<Mounts>,
     preemption_enabled: Cell<bool>,
-    /// For each binary, the locations of its lock operations. If preemption is enabled, threads may be paused there.
+    /// The locations of the lock operations in each guest binary. If preemption is enabled, the supervisor may pause a
+    /// guest's thread at these locations.
     sync_points: RefCell<SyncPointCache>,
     /// Keeps the supervisor's thread pinned to one core until this state is dropped.
     _pin: PinGuard,
@@ -80,7 +81,7 @@ impl Supervisor {
             .map_err(system_error("read a directory"))
     }
 
-    /// Redirects the temporary files that guests create in `/tmp` to `directory`.
+    /// Stores the guests' temporary files in `directory` instead of `/tmp`.
     pub fn divert_temporary_files(&self, directory: &Path) {
         self.0.mounts.borrow_mut().temporary_directory = Some(directory.to_owned());
     }

@@ -46,7 +46,9 @@ impl From<&Stat> for Inode {
 pub struct Timestamps {
     pub created: Duration,
     pub accessed: Duration,
+    /// The time of the last change to the file's contents (`mtime`).
     pub modified: Duration,
+    /// The time of the last change to the file's contents or metadata (`ctime`).
     pub changed: Duration,
 }
 
@@ -69,8 +71,8 @@ struct Mount {
 #[derive(Default)]
 pub struct Mounts {
     mounts: Vec<Mount>,
-    /// The real directory that holds the temporary files that guests create in `/tmp`. If this is `None`, those files
-    /// are not redirected.
+    /// When a guest creates a temporary file in `/tmp`, the file is *redirected* to this real directory. If this is
+    /// `None`, no files are redirected.
     pub temporary_directory: Option<PathBuf>,
     /// The names of the redirected files.
     redirected_names: BTreeSet<OsString>,
@@ -114,8 +116,8 @@ impl Mounts {
         }
     }
 
-    /// Translates a guest's path to the real path. Returns `None` unless the path is in a mounted directory or has been
-    /// redirected.
+    /// Translates a guest's path to the real path, if the path is in a mounted directory or has been redirected.
+    /// Otherwise returns `None`.
     pub fn real_path(&self, path: &Path) -> Option<PathBuf> {
         let name = path
             .strip_prefix(TMP)
@@ -172,8 +174,8 @@ impl Mounts {
 }
 
 /// Replaces the prefix `old` of `path` with `new`, or returns `None` if `path` does not have that prefix. Unlike
-/// [`Path::strip_prefix`], this function keeps a trailing `/` or `/.`, because the kernel treats such a path
-/// differently.
+/// [`Path::strip_prefix`], this function keeps a trailing `/` or `/.`. That suffix tells the kernel that the path must
+/// be a directory.
 fn replace_prefix(path: &Path, old: &Path, new: &Path) -> Option<PathBuf> {
     let rest = path
         .as_os_str()

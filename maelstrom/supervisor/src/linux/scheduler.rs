@@ -4,8 +4,8 @@
 //! is enabled, a thread can also be *paused* in the middle of its work. A pause lasts for a short period of virtual
 //! time (see module `preempt`).
 //!
-//! The *watchdog* is a thread of the supervisor. It interrupts any guest thread that runs or blocks for too long
-//! without a ptrace stop.
+//! The *watchdog* is a thread of the supervisor. If a guest thread goes too long without a ptrace stop, the watchdog
+//! interrupts it. Such a thread is either computing or blocked in the kernel.
 
 use std::io;
 use std::time::Duration;
@@ -36,14 +36,14 @@ const MAX_SWITCHES: u32 = 1000;
 const MAX_OUTPUT_BYTES: usize = 1 << 20;
 
 /// The maximum length of a suspension. The first suspension lasts for [`RESOLUTION`], and each consecutive suspension
-/// is twice as long as the previous one. A short burst of work is therefore barely delayed. A guest that is never idle
-/// soon reaches this maximum, and then uses about as much CPU time as it would without simulation.
+/// is twice as long as the previous one. A short burst of work is therefore barely delayed. If a guest stays busy, its
+/// suspensions quickly grow to this maximum. The maximum is long enough that such a guest uses about as much CPU time
+/// as it would without simulation.
 const MAX_SUSPENSION: Duration = Duration::from_millis(50);
 
 /// If several threads are runnable, the scheduler sometimes ends a time slice just before a write to stdout or stderr.
-/// It does so for one in this many time slices, chosen at random. This exposes races around logging and sending
-/// messages. Each such time slice costs several extra ptrace stops, because these writes normally bypass the
-/// supervisor.
+/// This exposes races around logging and sending messages. One in this many time slices is chosen at random for such a
+/// yield. The supervisor does not normally intercept these writes, so each yield costs several extra ptrace stops.
 const YIELD_AT_WRITE_ODDS: u32 = 4;
 
 /// A thread is considered to be in a busy loop once it has polled or yielded this many times without blocking. Each
@@ -59,7 +59,7 @@ const ERESTARTSYS: i64 = 512;
 
 /// The state of the running thread's time slice.
 struct TimeSlice {
-    /// Whether the time slice ends at the thread's next write to a standard stream.
+    /// Whether the time slice ends just before the thread's next write to stdout or stderr.
     yields_at_write: bool,
     /// Whether the thread has filled an output pipe. If so, the supervisor drains the pipes before each further write.
     has_filled_pipe: bool,
@@ -67,10 +67,11 @@ struct TimeSlice {
     initial_output_len: usize,
     /// The number of remaining opportunities to pause the thread in this time slice.
     opportunities: PauseOpportunities,
-    /// The file descriptor (1 or 2) of the write in progress. It is set only if the thread may be paused after the
-    /// write.
+    /// The file descriptor (1 or 2) of the write in progress, if the scheduler may pause the thread after that write.
+    /// Otherwise, `None`.
     pending_write: Option<u64>,
-    /// The thread's register values at each interrupt by the watchdog. They show whether the thread is spinning.
+    /// The thread's registers, sampled each time the watchdog interrupts the thread. The samples show whether the
+    /// thread is spinning.
     register_samples: RegisterSamples,
 }
 
@@ -103,8 +104,8 @@ impl Guest {
             }
             let has_one_runnable_thread = runnable.len() == 1;
             self.deprioritize_paused_threads(&mut runnable);
-            // Use the RNG only if there is a choice between threads. That way, the amount of single-threaded work (such
-            // as filling a cache) does not affect later scheduling decisions.
+            // Use the RNG only if there is a choice between threads. Single-threaded work, such as filling a cache,
+            // then consumes no random numbers, so it does not affect later scheduling decisions.
             let ((id, resume), yields_at_write) = match runnable[..] {
                 [only] => (only, false),
                 _ => (
@@ -266,9 +267,9 @@ impl Guest {
                 return self.interrupt_sleep(id, end, address);
             }
             Resume::Interrupt => {
-                // The thread must pass through the kernel before its system call can be reported as interrupted.
-                // Execute the harmless `getuid` for this purpose. The guest's own call could block, or could contain a
-                // simulated process ID that the kernel does not know.
+                // A system call can be reported as interrupted only after the kernel has executed it. Executing the
+                // guest's own call is risky: the call could block, or its arguments could contain a simulated process
+                // ID. So execute the harmless `getuid` in its place.
                 self.execute_call(id, Sysno::getuid, &[])?;
                 return Ok(Outcome::Continue(Resume::InterruptAfterAttempt));
             }
@@ -322,9 +323,9 @@ impl Guest {
                     }
                 }
                 Stop::Call => {
-                    // `maybe_pause` needs a number that identifies where the thread is. The descriptor `stream`
-                    // identifies the point before the write, and its bitwise complement identifies the point after the
-                    // write.
+                    // The thread is leaving a system call. `maybe_pause` needs an arbitrary number that identifies the
+                    // thread's location. The location just before a write uses the file descriptor `stream` as its
+                    // number, so the location just after the write uses `!stream`.
                     if let Some(stream) = time_slice.pending_write.take()
                         && let Some(pause) = self.maybe_pause(
                             id,
@@ -349,12 +350,12 @@ impl Guest {
         }
     }
 
-    /// Decides whether the time slice ends before a write to stdout or stderr. Returns the thread's yield or pause if
-    /// so, and `None` if the write may proceed.
+    /// Decides whether the time slice ends before a write to stdout or stderr. If so, returns an `Outcome` that makes
+    /// the thread yield or pause. Returns `None` if the write may proceed.
     ///
-    /// Most short writes bypass this method until the thread has filled a pipe. Any pipe fills up long before the
-    /// output reaches [`MAX_OUTPUT_BYTES`], so no write near that limit bypasses this method. The decision therefore
-    /// does not depend on the pipe's capacity.
+    /// This method also enforces [`MAX_OUTPUT_BYTES`]. It misses most short writes until the thread has filled a pipe,
+    /// but it sees every write after that. A pipe holds far less than `MAX_OUTPUT_BYTES`, so the method always sees the
+    /// writes near the limit. The time slice therefore ends at the same write regardless of the pipe's capacity.
     fn check_yield_before_write(
         &mut self,
         id: Id,
@@ -434,7 +435,7 @@ impl Guest {
         Ok(tracee.registers()?.result())
     }
 
-    /// Executes a further system call in a thread that has just been through [`execute_call`](Guest::execute_call).
+    /// Executes one more system call in the same thread, right after [`execute_call`](Guest::execute_call).
     pub(super) fn execute_extra_call(
         &mut self,
         id: Id,
@@ -444,8 +445,8 @@ impl Guest {
         let thread = self.thread(id);
         let tracee = thread.tracee;
         tracee.set_registers(thread.registers.with_restart())?;
-        // The thread has been rewound to its system call instruction. Its next stop is therefore the entry of that
-        // call, and `finish_call` returns there instead of at the exit.
+        // The thread has been rewound to its system call instruction. `finish_call` runs the thread to its next system
+        // call stop, which in this case is the entry of the call rather than its exit.
         self.finish_call(tracee)?;
         self.execute_call(id, call, arguments)
     }
@@ -460,8 +461,8 @@ impl Guest {
         }
     }
 
-    /// Makes a thread wait because it has made a blocking call. Such a thread is not in a busy loop, so this method
-    /// resets its count of polls.
+    /// Blocks a thread until `wait` ends. A thread that blocks is not in a busy loop, so this method also resets the
+    /// thread's count of polls and yields.
     pub(super) fn block_thread(&mut self, id: Id, wait: Wait) -> HandlerResult {
         self.thread(id).idle_polls = 0;
         Ok(Outcome::Wait(wait))
@@ -484,7 +485,8 @@ impl Guest {
         })
     }
 
-    /// Delays a system call that would normally return at once. Signals do not interrupt the delay.
+    /// Makes the running thread wait for `duration` in a system call that would normally return at once. Signals do not
+    /// interrupt the delay.
     pub(super) fn delay_thread(&self, duration: Duration, resume: Resume) -> Outcome {
         let wait = Wait::new(Event::Never, resume)
             .until(Some(self.clock.deadline_after(duration)), resume)

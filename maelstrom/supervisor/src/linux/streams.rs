@@ -1,9 +1,11 @@
 //! The pipes for the standard streams of a guest (a supervised program).
 //!
-//! To make runs reproducible, the supervisor shrinks the stdin pipe to a fixed capacity of two pages. It does the same
-//! to every pipe that the guest creates. The stdout and stderr pipes keep the kernel's larger default capacity, because
-//! larger pipes are faster. A guest cannot observe that capacity, because the supervisor drains a full output pipe
-//! immediately.
+//! The capacity of a new pipe depends on how many pipes the user has open, so it can differ between runs. To make runs
+//! reproducible, the supervisor shrinks the stdin pipe to a fixed capacity of two pages. It does the same to every pipe
+//! that the guest creates.
+//!
+//! The stdout and stderr pipes are not shrunk, because larger pipes are faster. Their capacity cannot affect the guest,
+//! because the supervisor drains a full output pipe immediately.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
@@ -29,6 +31,7 @@ pub struct Streams {
 
 pub struct Output {
     pub pipe: PipeReader,
+    /// The pipe's metadata, which is used to recognize file descriptors that refer to this pipe.
     stat: Stat,
     /// The bytes that have been read from the pipe, but that `take` has not returned yet.
     pub bytes: Vec<u8>,

@@ -21,15 +21,16 @@ use crate::Error;
 pub type Id = i32;
 
 pub struct Process {
-    /// The main thread. Its kernel thread ID is also the kernel's ID for the process.
+    /// The main thread, which Linux calls the thread group leader. The kernel uses this thread's ID as the process ID.
     pub leader: Tracee,
     pub pidfd: OwnedFd,
     pub parent: Id,
     pub group: Id,
-    /// The exit status. It is set from the time the process exits until its parent waits for it.
+    /// The exit status, or `None` if the process is still running. An exited process is kept until its parent waits for
+    /// it.
     pub status: Option<ExitStatus>,
-    /// The addresses of the system call instructions that the supervisor has already inspected. The inspection
-    /// determines whether an instruction can be patched to give Go's runtime a faster path.
+    /// The addresses of the system call instructions that the supervisor has already inspected. The supervisor checks
+    /// each instruction once, to see whether it belongs to Go's runtime and can be patched to run faster.
     pub inspected_call_sites: BTreeSet<u64>,
     pub breakpoints: Breakpoints,
     /// Whether a signal has been sent to the process since the scheduler last chose a thread to run.
@@ -49,8 +50,9 @@ pub struct Thread {
     pub idle_polls: u32,
     /// The number of bytes that the thread's current `write` has already transferred.
     pub bytes_written: usize,
-    /// A descriptor that holds both ends of a named pipe open, so that this thread's `open` of the pipe does not block
-    /// in the kernel. It is set when another thread opens the opposite end.
+    /// A descriptor for the named pipe that this thread is waiting to open. Once another thread opens the opposite end,
+    /// the supervisor opens both ends and stores the descriptor here. This thread's `open` then does not block in the
+    /// kernel.
     pub fifo: Option<Descriptor>,
     /// The thread's most recent pause. The supervisor pauses threads to simulate preemption. This field stays set after
     /// the pause has ended.
@@ -102,7 +104,8 @@ pub enum PendingSignals {
     None,
     /// A signal may be pending, so the kernel has to be queried.
     Possible,
-    /// The thread's signal mask blocks all pending signals. The mask cannot change until the thread runs.
+    /// The thread's signal mask blocks all pending signals. This stays true until the thread runs, because only the
+    /// thread itself can change its mask.
     Blocked,
 }
 
@@ -125,8 +128,8 @@ pub enum Resume {
     /// The thread's sleep fails with `EINTR`. The sleep would have lasted until `end`, and the remaining time is
     /// written to `address`.
     InterruptSleep { end: Duration, address: u64 },
-    /// A signal interrupts the call before it is executed. The call fails or restarts, depending on the flags of the
-    /// signal handler.
+    /// A signal interrupts the call before the call is executed. The call restarts if the signal handler has the flag
+    /// `SA_RESTART`, and fails otherwise.
     Interrupt,
     /// Like `Interrupt`, but for a call that the kernel has already attempted without success.
     InterruptAfterAttempt,
@@ -137,7 +140,7 @@ pub enum Resume {
     InterruptSelect { end: Duration },
     /// The kernel completes a `clone`, and the supervisor replaces the result with this virtual ID.
     FinishClone(Id),
-    /// The thread is at a breakpoint with this address. It executes the instruction that the breakpoint replaced.
+    /// The thread has hit the breakpoint at this address. The thread now executes the original instruction there.
     PassBreakpoint(u64),
     /// The supervisor interrupted the thread in a spin loop, not at a system call. The thread continues from there.
     Spin,
@@ -157,9 +160,9 @@ pub struct Wait {
     pub deadline: Option<Deadline>,
     pub on_timeout: Resume,
     /// How to resume the thread after a signal, or `None` if signals do not end the wait. With [`Resume::Proceed`], the
-    /// kernel executes the system call and sees the pending signal. It then interrupts or restarts the call as usual.
+    /// kernel executes the system call, notices the pending signal, and interrupts or restarts the call as usual.
     pub on_signal: Option<Resume>,
-    /// The temporary signal mask for this wait, if the system call specifies one. For example, `ppoll` can.
+    /// The temporary signal mask that a system call such as `ppoll` has specified for this wait, if any.
     pub signal_mask: Option<u64>,
 }
 
@@ -197,7 +200,7 @@ impl Wait {
 }
 
 pub enum Event {
-    /// Only the deadline or a signal ends the wait.
+    /// There is no event to wait for, as in `sleep`. Only the deadline or a signal ends the wait.
     Never,
     Futex(Futex),
     /// One of the descriptors is ready.
@@ -272,7 +275,8 @@ impl From<io::Error> for Abort {
         match source.raw_os_error() {
             // The guest passed a bad pointer or descriptor.
             Some(errno @ (libc::EFAULT | libc::EBADF | libc::ENOTSOCK)) => Abort::Errno(errno),
-            // A stopped thread disappears only when its process is killed.
+            // `ESRCH` means that the thread no longer exists. A stopped thread can disappear only if its process is
+            // killed.
             Some(libc::ESRCH) => Abort::Exiting,
             _ => Abort::Fatal(Error::System {
                 action: "control a thread",

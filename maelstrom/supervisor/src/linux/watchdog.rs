@@ -1,8 +1,9 @@
-//! Interrupts a running thread that does not return control to the supervisor.
+//! Interrupts a guest thread that does not return control to the supervisor. A *guest* is a program that the supervisor
+//! runs under ptrace.
 //!
-//! The supervisor waits for the next ptrace stop of a guest (a supervised program), and this wait has no timeout. The
-//! watchdog runs on a separate thread and periodically samples the running guest thread. To interrupt that thread, the
-//! watchdog sends it a `SIGSTOP`, which the supervisor intercepts.
+//! The supervisor blocks until the guest's next ptrace stop, and has no timeout. The watchdog therefore runs on a
+//! separate thread. It periodically samples the CPU time and the state of the running guest thread. To interrupt the
+//! guest thread, the watchdog sends it a `SIGSTOP`, which the supervisor intercepts.
 //!
 //! A *step* begins when the supervisor resumes a guest thread, and ends at that thread's next ptrace stop. An *instant*
 //! is all the work that the guest does at one point in virtual time. It corresponds to one call to `Guest::run`, and
@@ -18,21 +19,21 @@ use syscalls::Sysno;
 
 use super::kernel::tracee::{Stop, Tracee};
 
-/// The CPU time limit per instant, as a multiple of the limit per step. The limit per instant catches a guest that
-/// makes system calls in an endless loop, where each step is short. The supervisor uses most of the CPU time in such a
-/// loop, so its own CPU time also counts toward this limit.
+/// The CPU time limit per instant, as a multiple of the limit per step. If a guest makes system calls in an endless
+/// loop, each step is short, so only the limit per instant stops the loop. The supervisor's CPU time also counts toward
+/// this limit, because the supervisor does most of the work in such a loop.
 const INSTANT_LIMIT_FACTOR: u32 = 2;
 
 /// [`Alarm::Computing`], if enabled, is raised once a step has used this much CPU time. The kernel counts CPU time in
 /// ticks of 10 ms, so this is two ticks. A typical message handler takes far less than one tick.
 const COMPUTING_ALARM_THRESHOLD: Duration = Duration::from_millis(20);
 
-/// The longest time that a guest thread may sleep in one system call, in wall-clock time.
+/// The longest wall-clock time that a guest thread may sleep in one system call.
 const MAX_BLOCKED_TIME: Duration = Duration::from_secs(5);
 
 /// The longest and shortest time between samples. After an alarm, the interval drops to the minimum, and then doubles
-/// with each sample. Short intervals speed up a guest that fills its output pipe repeatedly, because a full pipe blocks
-/// the guest until the next sample.
+/// with each sample. Short intervals help a guest that repeatedly fills its output pipe. Each time, the guest stays
+/// blocked until a sample detects the full pipe.
 const MAX_INTERVAL: Duration = Duration::from_millis(10);
 const MIN_INTERVAL: Duration = Duration::from_micros(200);
 
@@ -143,7 +144,7 @@ fn watch(state: &Mutex<WatchState>, supervisor_proc_dir: &Path, step_cpu_limit: 
     }
 }
 
-/// The accumulated samples for the current step and the current instant.
+/// Adds up the sampled times for the current step and the current instant.
 #[derive(Default)]
 struct Sampler {
     step: u64,

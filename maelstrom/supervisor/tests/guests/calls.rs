@@ -1,8 +1,9 @@
 //! Tests that system calls behave as on Linux, but in virtual time.
 //!
-//! A *guest* is a program that runs under the supervisor. Most tests use the guest `programs/calls.c`, whose argument
-//! selects a test case. It prints lines of the form `CALL RESULT at MILLISECONDS`, where the time is the virtual time
-//! since the program started. Each test is skipped if this system does not allow tracing with ptrace.
+//! A *guest* is a program that runs under the supervisor. In most tests, the guest is `programs/calls.c`, and
+//! `case_command` selects one of its test cases. That program prints lines of the form `CALL RESULT at MILLISECONDS`,
+//! where the time is the virtual time since the program started. Each test is skipped if this system does not allow
+//! tracing with ptrace.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +25,7 @@ fn seed_determines_random_bytes_and_ids() {
     }
     let [first, replay, other] = [1, 1, 2].map(|seed| guest_output(case_command("entropy"), seed));
     assert_eq!(first, replay);
-    // The first four values come from `getrandom`, `/dev/urandom`, `AT_RANDOM` and `getpid`.
+    // The first four values in the output come from `getrandom`, `/dev/urandom`, `AT_RANDOM` and `getpid`.
     for (first_value, other_value) in first.split_whitespace().zip(other.split(' ')).take(4) {
         assert_ne!(first_value, other_value);
     }
@@ -70,7 +71,8 @@ fn signals_interrupt_waits() {
     if !can_trace() {
         return;
     }
-    // A signal arrives 1 s into each call. An interrupted `sleep` returns the number of whole seconds that remain.
+    // A signal arrives 1 s into each call. The interrupted `sleep(10)` has just under 9 s left, and rounds that down to
+    // 8. For `sigwait`, the program prints 1 if it received the expected signal.
     let expected = [
         "pause -1 at 1000",
         "sleep 8 at 2000",
@@ -81,7 +83,7 @@ fn signals_interrupt_waits() {
 }
 
 /// `fork` returns a virtual (simulated) process ID. `waitpid` and `waitid` must accept that ID and also return it. The
-/// first child exits with status 7, and the second is killed by signal 15.
+/// program's first child exits with status 7 after 2 s. Its second child is then killed by signal 15.
 #[test]
 fn wait_calls_use_virtual_process_ids() {
     if !can_trace() {
@@ -107,7 +109,7 @@ fn busy_loops_advance_virtual_time() {
     assert_case_prints("busy", &["clock 0 at 100", "poll 0 at 200"]);
 }
 
-/// The main thread holds the lock for one second, while another thread waits for it.
+/// The main thread holds a priority-inheritance lock for one second, while another thread waits for the lock.
 #[test]
 fn priority_inheritance_lock_is_handed_over() {
     if !can_trace() {
@@ -146,8 +148,9 @@ fn slow_pipe_reader_receives_all_data() {
     if !can_trace() {
         return;
     }
-    // The script also checks that `yes` ends when its reader exits, and that `sleep` advances the virtual clock by one
-    // minute. The clock starts at Unix time 1780000000.
+    // In the first pipeline, the reader sleeps for one minute. The second pipeline shows that `yes` ends when its
+    // reader exits. Finally, `date` prints the virtual clock, which started at Unix time 1780000000 and has advanced by
+    // one minute.
     let script = "seq 100000 | (sleep 60; wc -l); yes | head -n 1; date +%s";
     assert_eq!(guest_output(shell(script), 1), "100000\ny\n1780000060\n");
 }

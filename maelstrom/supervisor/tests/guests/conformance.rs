@@ -69,9 +69,9 @@ fn waits_and_timers_conform() {
     assert_conforms(&PROGRAMS[2]);
 }
 
-/// Root is exempt from permission checks and resource limits, which affects five tests: the three tests above, and the
-/// two pipe tests in module `isolation`. If the current user is root, this test reruns those five as an unprivileged
-/// user.
+/// Root is exempt from permission checks and resource limits. This exemption affects five tests: the three tests above,
+/// and the two pipe tests in module `isolation`. If the current user is root, this test reruns those five as an
+/// unprivileged user.
 #[test]
 fn tests_pass_without_privileges() {
     if !can_trace() {
@@ -85,8 +85,8 @@ fn tests_pass_without_privileges() {
     let directory = TempDir::new();
     fs::set_permissions(&directory.0, fs::Permissions::from_mode(0o755)).unwrap();
     let test_binary = directory.0.join("tests");
-    // Use `cp`, because `fs::copy` would open the copy for writing in this process. If another test forked at that
-    // moment, its child would inherit the open file, and executing the copy would fail with `ETXTBSY`.
+    // Use `cp`, because `fs::copy` would open `test_binary` for writing in this process. If another test forked at that
+    // moment, its child would inherit the open file. Executing `test_binary` would then fail with `ETXTBSY`.
     let mut copy = Command::new("cp");
     native_output(copy.arg(std::env::current_exe().unwrap()).arg(&test_binary));
     let mut copy = Command::new("cp");

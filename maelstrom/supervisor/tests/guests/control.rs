@@ -81,13 +81,13 @@ fn endless_output_does_not_stall_virtual_time() {
     }
     let mut guest = start_guest(case_command("flood"), 0);
     guest.run(Duration::ZERO).unwrap();
+    // Once the guest has written more than 1 MiB, the supervisor suspends it until a later virtual time.
     assert!(guest.take_stdout().len() > 1 << 20);
-    // The supervisor has suspended the guest, and will resume it at a later virtual time.
     assert!(guest.next_wake().unwrap() > Duration::ZERO);
 }
 
-/// Runs the case `name` of `calls.c` with all CPU time limits reduced to one sixteenth. For example, the limit on
-/// uninterrupted computation is 250 ms instead of 4 s.
+/// Runs `case_command(name)`, and limits uninterrupted computation to 250 ms instead of the default 4 s. The supervisor
+/// scales its other CPU time limits by the same factor.
 fn run_with_low_cpu_limits(name: &str) -> Result<String, Error> {
     let supervisor = Supervisor::with_max_computation(Duration::from_millis(250))?;
     run_until_idle(&mut supervisor.start(case_command(name), 0, Duration::ZERO)?)
@@ -107,7 +107,8 @@ fn exceeding_cpu_budget_is_an_error() {
     if !can_trace() {
         return;
     }
-    // The program alternates between computing and sleeping for 1 µs, so virtual time advances, but very slowly.
+    // The program repeatedly computes and then sleeps for 1 µs. It thus uses a lot of CPU time while virtual time
+    // barely advances.
     let result = run_with_low_cpu_limits("crawl");
     assert!(matches!(result, Err(Error::Busy { .. })), "{result:?}");
 }

@@ -1,8 +1,8 @@
-//! Tests the supervisor's optimizations for Go programs. The optimizations must reduce the number of ptrace stops
-//! without any effect that the program can observe.
+//! Tests the supervisor's optimizations for Go programs. The *supervisor* uses ptrace to run a program in virtual time.
+//! The optimizations must reduce the number of ptrace stops, but must be invisible to the program.
 //!
 //! The *guest* (the supervised program) is `programs/input.go`. It prints `tick` at startup, and then echoes its input.
-//! Its argument names a *case*, which determines how it reads the input.
+//! It can read the input in several ways, called *cases*. A command-line argument selects the case.
 //!
 //! The main optimization makes standard input non-blocking, so that the program waits in Go's network poller instead of
 //! in a `read` call. That optimization does not apply if a shell starts the program.
@@ -18,8 +18,8 @@ use crate::{can_trace, compile, is_installed, shell, start_guest};
 
 const LINE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The time limit for echoing a line. One optimization extends the sleep of the Go runtime's monitor thread by up to a
-/// second. This limit is far shorter, so the tests detect a reply that has to wait for the monitor to wake up.
+/// The time limit for echoing a line. One optimization lets the Go runtime's monitor thread (`sysmon`) sleep for up to
+/// a second longer. The limit is far below a second, so a test fails if a reply has to wait for that thread to wake up.
 const REPLY_TIME_LIMIT: Duration = Duration::from_millis(150);
 
 fn program() -> Option<&'static Path> {
@@ -71,8 +71,8 @@ fn waiting_in_the_poller_halves_the_number_of_ptrace_stops() {
     let Some(program) = program() else { return };
     let stops_with_poller = measure_stops_per_line(command_for_case(program, "stdin"));
     let stops_without_poller = measure_stops_per_line(shell(&format!("exec {program:?} stdin")));
-    // This bound does not hold on aarch64. There, Go 1.19 does not find the vDSO, so each clock read is a system call
-    // that causes a stop.
+    // The limit of two stops per line does not hold on aarch64. There, Go 1.19 does not find the vDSO, so each clock
+    // read is a system call that causes a stop.
     assert!(
         stops_with_poller < 2.0 || cfg!(target_arch = "aarch64"),
         "{stops_with_poller}"

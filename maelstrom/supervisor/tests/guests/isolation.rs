@@ -1,9 +1,9 @@
 //! Tests that a guest (a program that runs under the supervisor) does not depend on the state of the host, and does not
 //! disturb real files or other guests.
 //!
-//! A guest's virtual wall clock starts at Unix time 1780000000, which is earlier than the real time.
-//! `guest_output_with_mount` shows a real directory to the guest under the path `/mounted`. `case_command` runs one
-//! test case of `programs/calls.c`, which prints lines of the form `NAME RESULT at MILLISECONDS`.
+//! A guest's virtual wall clock starts at Unix time 1780000000, which is in the past. `guest_output_with_mount` runs a
+//! guest that sees the given real directory as `/mounted`. `case_command` returns the command for one test case of
+//! `programs/calls.c`. That program prints lines of the form `NAME RESULT at MILLISECONDS`.
 
 use std::fs;
 use std::path::Path;
@@ -34,6 +34,8 @@ fn real_file_does_not_get_the_virtual_date() {
     }
     let directory = TempDir::new();
     let file = directory.0.join("file");
+    // The guest sets the file's modification time to the current virtual time. The real file must get the real time
+    // instead, or tools on the host would consider it stale.
     guest_output(shell(&format!("touch -d @$(date +%s) {file:?}")), 0);
     let modified = fs::metadata(file).unwrap().modified().unwrap();
     assert!(modified > UNIX_EPOCH + WALL_CLOCK_ORIGIN + Duration::from_secs(86_400));
@@ -59,6 +61,7 @@ fn mounted_directory_has_fixed_path_and_listing_order() {
     if !can_trace() {
         return;
     }
+    // `ls -U` does not sort. Its order looks arbitrary, but must not depend on the host's file system.
     let script = "cd /mounted; touch a b c d e; pwd -P; realpath a; echo $(ls -U)";
     assert_eq!(
         guest_output_with_mount(shell(script), &TempDir::new(), 0),
@@ -76,7 +79,8 @@ fn temp_files_are_deterministic_and_redirected() {
     let [first, replay] =
         [1, 1].map(|seed| guest_output_with_mount(shell(script), &TempDir::new(), seed));
     assert_eq!(first, replay);
-    // The guest printed paths under `/tmp`. Its files were redirected, so those paths must not exist on the host.
+    // The guest printed paths under `/tmp`. The supervisor stored those files elsewhere, so the paths must not exist on
+    // the host.
     let exists_on_host = first
         .split_whitespace()
         .map(|path| Path::new(path).exists());
@@ -101,7 +105,7 @@ fn file_creation_is_reported_only_outside_mounts() {
     };
     assert!(!creates_real_files(Path::new("/mounted")));
     assert!(creates_real_files(&other_dir.0));
-    // The file exists now, so the second run only overwrites it.
+    // The file now exists, so running the command again only overwrites it.
     assert!(!creates_real_files(&other_dir.0));
 }
 
@@ -147,9 +151,9 @@ fn pipes_are_unaffected_by_exhausted_user_quota() {
     let run_cases = || ["pipes", "chatter"].map(|name| guest_output(case_command(name), 1));
     let baseline = run_cases();
     let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap();
-    let count = limit.trim().parse::<usize>().unwrap() / 16;
     // Linux limits the total size of a user's pipes. Exhaust that quota with pipes of the default size, 16 pages. The
     // kernel then makes new pipes smaller.
+    let count = limit.trim().parse::<usize>().unwrap() / 16;
     let _pipes = Vec::from_iter((0..count).map(|_| std::io::pipe().unwrap().0));
     assert!(run_cases() == baseline);
 }

@@ -1,4 +1,5 @@
-//! Runs real programs under the supervisor. A supervised program is called a *guest*.
+//! Tests the *supervisor*, which runs real programs deterministically by tracing their system calls. A supervised
+//! program is called a *guest*.
 
 #![cfg(all(
     target_os = "linux",
@@ -23,9 +24,11 @@ use std::time::Duration;
 
 use eddy_supervisor::{Error, Guest, Supervisor};
 
-/// Reports that the current test is skipped, both on stderr and in the file that `make test` uses to list skipped
-/// tests. This is a copy of `eddy_bench::skip`. Calling the original would require `eddy_bench`, which depends on this
-/// crate and takes far longer to compile.
+/// Reports that the current test is skipped. The report goes to stderr, and to a file from which `make test` prints a
+/// summary.
+///
+/// This is a copy of `eddy_bench::skip`. Calling the original would require `eddy_bench`, which depends on this crate
+/// and takes far longer to compile.
 fn report_skip(reason: &str) {
     let report = format!("{}: {reason}\n", std::thread::current().name().unwrap());
     // Write directly to stderr, because `cargo test` would capture the output of `eprint!`.
@@ -65,16 +68,18 @@ fn source_path(name: &str) -> PathBuf {
         .join(name)
 }
 
-/// Compiles a test program, and returns the path of the executable. The compiler must accept `-o`.
+/// Compiles a test program, and returns the path of the executable. `compiler` holds the compiler's command and
+/// arguments. The compiler must accept `-o`.
 ///
-/// On a machine without compilers, set `EDDY_GUESTS` to a directory of prebuilt programs. Their names have a hyphen in
-/// place of the dot. For example, `calls.c` becomes `calls-c`.
+/// On a machine without compilers, set `EDDY_GUESTS` to a directory of prebuilt programs. Each program is named after
+/// its source file, with a hyphen in place of the dot. For example, `calls.c` becomes `calls-c`.
 fn compile(compiler: &[&str], name: &str) -> PathBuf {
     let file_name = name.replace('.', "-");
     if let Some(directory) = std::env::var_os("EDDY_GUESTS") {
         return Path::new(&directory).join(file_name);
     }
-    // A concurrent test run may be executing the old program, so compile to a temporary file and rename it atomically.
+    // A concurrent test run may be executing an earlier build of this program, so compile to a temporary file and then
+    // rename that file atomically.
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file_name);
     let temporary_path = program.with_extension(std::process::id().to_string());
     let output = Command::new(compiler[0])
@@ -114,7 +119,7 @@ fn calls_program() -> &'static Path {
     &PROGRAM
 }
 
-/// Returns the command that runs the named test case in `calls.c`.
+/// Returns a command that runs one of the test cases that `calls.c` defines.
 fn case_command(name: &str) -> Command {
     let mut command = Command::new(calls_program());
     command.arg(name);

@@ -1,10 +1,10 @@
-//! Tests *preemption*, in which the supervisor pauses a program's threads in the middle of their work. The supervisor
-//! runs the program (its *guest*) in virtual time. Preemption must expose races between request handlers, and must not
-//! break correct programs.
+//! Tests preemption. The *supervisor* runs a program, called the *guest*, in virtual time. With *preemption* enabled,
+//! it also pauses the guest's threads in the middle of their work. Preemption must expose races between request
+//! handlers, and must not break correct programs.
 //!
-//! The test programs are `races.go`, `races.c` and `races.rs` in `programs/`. Each treats an input line as a request,
-//! handles it in a new thread or goroutine, and replies with the next value of a shared counter. The replies are
-//! correct if each number appears exactly once.
+//! The test programs are `races.go`, `races.c` and `races.rs` in `programs/`. Each program treats an input line as a
+//! request, handles the request in a new thread or goroutine, and replies with the next value of a shared counter. The
+//! replies are correct if each number appears exactly once.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -18,12 +18,12 @@ const REQUEST_COUNT: u32 = 100;
 /// The interval between requests. Without preemption, each request is answered long before the next one arrives.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(4);
 
-/// How long the test waits before the first request, so that the program can start. The test waits equally long at the
-/// end, so that the program can answer the last request.
+/// How long the test waits before the first request, so that the program can start. The test also waits this long at
+/// the end, so that the program can answer the last request.
 const GRACE_PERIOD: Duration = Duration::from_millis(40);
 
-/// The maximum number of seeds to try. A test stops at the first seed that triggers the race. That usually takes only a
-/// few seeds.
+/// The maximum number of seeds to try. A test stops at the first seed that triggers a race, which usually happens
+/// within a few seeds.
 const MAX_SEEDS: u64 = 100;
 
 /// The path of one of the `races` programs, and the name of a test case in that program.
@@ -67,9 +67,9 @@ impl Case<'_> {
         );
     }
 
-    /// Runs the test case with one seed after another, until `shows_overlap` finds evidence in the replies that two
-    /// handlers ran concurrently. Asserts that the replies are correct in every run. Returns the last seed and its
-    /// replies.
+    /// Runs the test case with one seed after another, until the replies show that two handlers ran concurrently. The
+    /// predicate `shows_overlap` detects such replies. Asserts that the replies are correct in every run. Returns the
+    /// last seed and its replies.
     fn assert_correct_with_overlap(&self, shows_overlap: fn(&str) -> bool) -> (u64, String) {
         (1..=MAX_SEEDS)
             .map(|seed| (seed, self.collect_replies(seed, true)))
@@ -93,7 +93,7 @@ fn has_each_number_once(replies: &str) -> bool {
     numbers.into_iter().eq(1..=REQUEST_COUNT)
 }
 
-/// Returns the path of the Go test program, which is built without a symbol table.
+/// Builds the Go test program without a symbol table, and returns its path. Returns `None` if Go is not installed.
 fn go_program() -> Option<&'static Path> {
     static PROGRAM: LazyLock<PathBuf> =
         LazyLock::new(|| compile(&["go", "build", "-ldflags=-s -w"], "races.go"));

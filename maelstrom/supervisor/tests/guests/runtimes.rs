@@ -2,8 +2,8 @@
 //! supervisor is called a *guest*. A guest must print the same output for the same seed, and different output for a
 //! different seed.
 //!
-//! The supervisor must be able to trace its guests. Many containers forbid that, and `can_trace` then returns `false`.
-//! A test is skipped in that case, and also if the test's language is not installed.
+//! The supervisor needs ptrace, which many containers forbid. A test is skipped if ptrace is unavailable (`can_trace`
+//! returns `false`), or if the test's compiler or interpreter is not installed.
 
 use std::process::Command;
 

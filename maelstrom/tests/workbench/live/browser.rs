@@ -20,8 +20,8 @@ pub struct Browser {
     child: Child,
     to_browser: File,
     responses: Receiver<Json>,
-    /// The ID of the DevTools session that is attached to the page. While the ID is empty, DevTools calls address the
-    /// browser as a whole instead of the page.
+    /// The ID of the DevTools session that is attached to the page. If the ID is empty, commands go to the browser as a
+    /// whole instead of the page.
     session: String,
     next_id: u64,
     errors: Vec<String>,
@@ -53,7 +53,8 @@ impl Browser {
         thread::spawn(move || {
             let messages = BufReader::new(from_browser).split(0).map_while(Result::ok);
             for message in messages {
-                let message = serde_json::from_slice(&message).expect("the browser speaks JSON");
+                let message =
+                    serde_json::from_slice(&message).expect("the browser sends valid JSON");
                 if sender.send(message).is_err() {
                     return;
                 }
@@ -71,7 +72,10 @@ impl Browser {
         let target = browser.call("Target.createTarget", json!({ "url": "about:blank" }));
         let attach_params = json!({ "targetId": target["targetId"], "flatten": true });
         let session = browser.call("Target.attachToTarget", attach_params);
-        browser.session = session["sessionId"].as_str().expect("a session").to_owned();
+        browser.session = session["sessionId"]
+            .as_str()
+            .expect("the response has a session ID")
+            .to_owned();
         browser.call("Runtime.enable", json!({}));
         Some(browser)
     }
@@ -84,7 +88,7 @@ impl Browser {
         if !self.session.is_empty() {
             message["sessionId"] = self.session.as_str().into();
         }
-        write!(self.to_browser, "{message}\0").expect("the browser listens");
+        write!(self.to_browser, "{message}\0").expect("the pipe to the browser is writable");
         loop {
             let response = self.responses.recv_timeout(TIMEOUT);
             let response = response.unwrap_or_else(|_| panic!("no answer to {method}"));
@@ -121,7 +125,8 @@ impl Browser {
         result["result"]["value"].clone()
     }
 
-    /// Evaluates a script repeatedly until it returns true.
+    /// Evaluates a script repeatedly until it returns true. On a timeout, the failure message includes the text of the
+    /// page's sidebar.
     pub fn wait_until(&mut self, description: &str, script: &str) {
         retry_until_ok(description, || match self.evaluate(script) {
             Json::Bool(true) => Ok(()),
@@ -143,7 +148,8 @@ impl Browser {
 
     /// Returns the JavaScript errors that the page has thrown since the last `take_errors`.
     pub fn take_errors(&mut self) -> Vec<String> {
-        // Errors are collected only inside `Browser::call`, so evaluate a trivial script to collect the pending errors.
+        // Only `Browser::call` reads error events from the browser. Evaluating a trivial script forces one call, which
+        // collects any pending errors.
         self.evaluate("0");
         std::mem::take(&mut self.errors)
     }

@@ -67,8 +67,8 @@ impl Cluster {
         )
     }
 
-    /// Polls the cluster's state until `condition` accepts it, and returns that state. `description` names the
-    /// condition in the panic message after a timeout.
+    /// Polls the cluster's state until `condition` accepts it, and returns that state. Panics after a timeout, with a
+    /// message that includes `description`.
     pub fn wait_until(&self, description: &str, condition: impl Fn(&Json) -> bool) -> Json {
         retry_until_ok(description, || {
             let (_, text) = http_request(&self.base_url, "GET", "state", "", "");
@@ -117,7 +117,7 @@ impl Drop for Cluster {
     }
 }
 
-/// Retries `attempt` until it succeeds. Panics after [`TIMEOUT`].
+/// Calls `attempt` repeatedly until it succeeds. Panics after [`TIMEOUT`].
 pub fn retry_until_ok<T>(description: &str, mut attempt: impl FnMut() -> Result<T, String>) -> T {
     let now = Instant::now;
     let deadline = now() + TIMEOUT;

@@ -1,5 +1,5 @@
-//! Tests the report pages in a real browser. The browser must be on the `PATH`, or be named by the environment variable
-//! `EDDY_BROWSER`. Otherwise the tests are skipped.
+//! Tests the report pages in a real browser. The tests use the browser at `$EDDY_BROWSER`, or else look for one on the
+//! `PATH`. They are skipped if there is no browser.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,7 +12,7 @@ use crate::limited::{self, find_program, skipped};
 /// The names of browsers that have a headless mode.
 const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
 
-/// The timeout for loading a page. It is generous to allow for a busy machine.
+/// The timeout for loading a page. It is long because the machine may be busy.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A directory that holds one run from an older version of Eddy (commit a77f602). In that run, the nodes `n0`, `n1` and
@@ -67,7 +67,7 @@ fn file_url(directory: &Path, page: &str) -> String {
     format!("file://{}/{page}", directory.display())
 }
 
-/// The nodes' messages contain *hostile* text, which would break a page that failed to escape it.
+/// The nodes' messages contain *hostile* text: characters that break a page unless they are escaped.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn pages_render_hostile_node_text_without_errors() {
@@ -139,7 +139,8 @@ fn player_shows_the_anomaly_in_a_run_from_an_older_version() {
         let document = dump_dom(&browser, &file_url(directory.path(), page));
         for link in links::extract_urls(&document) {
             let file = link.split('#').next().unwrap_or_default();
-            // These targets need no file: the same page, an empty data URL, and the list of runs in `eddy serve`.
+            // Three link targets are not files: the current page (an empty path), an empty data URL, and `../../`,
+            // where `eddy serve` lists the runs.
             let target_exists =
                 matches!(file, "" | "data:," | "../../") || directory.path().join(file).exists();
             assert!(target_exists, "{page} links to {link}");

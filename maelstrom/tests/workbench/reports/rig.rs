@@ -137,8 +137,8 @@ pub fn parse_svg(svg: &str) -> Document<'_> {
     Document::parse(svg).unwrap_or_else(|error| panic!("{error}:\n{svg:.2000}"))
 }
 
-/// Returns the text that `page` embeds in the `<script>` element with the given ID. The element holds gzipped data in
-/// Base64.
+/// Finds the `<script>` element with the given ID in `page`, and returns its decoded text. The element holds gzipped
+/// data in Base64.
 pub fn decode_embedded_data(page: &str, id: &str) -> String {
     let opening_tag = format!("<script id=\"{id}\" type=\"application/octet-stream\">");
     let (_, rest) = page

@@ -2,9 +2,10 @@
 //! reads and writes (its `parts`). An arrow from one card to the next means that the first transaction must precede the
 //! second. The last arrow closes the cycle.
 //!
-//! The picture accompanies the explanation of an anomaly. That explanation is a list of numbered *events*. Each arrow
-//! is one event, and has the same index as the transaction at which it starts. The shapes of an event are grouped, so
-//! that the web page can highlight them together. A `Tone` selects their color.
+//! The picture accompanies the explanation of an anomaly. That explanation is a list of numbered *events*. Event `i`
+//! describes the arrow that starts at transaction `i`. The SVG elements that illustrate one event (the arrow, its label
+//! and the rows that it connects) are grouped, so that the web page can highlight them together. A `Tone` selects the
+//! color of a group.
 //!
 //! Strings such as `"small start"` are lists of CSS classes.
 
@@ -126,7 +127,8 @@ impl<'a> CycleLayout<'a> {
         for (row_index, part) in transaction.parts.iter().enumerate() {
             let y = card.top_left.y + HEADER_HEIGHT + self.row_height * (row_index as f64 + 0.5);
             let [left, right] = [card.top_left.x + 7.0, card.bottom_right.x - 7.0];
-            // This read or write may be the evidence for some arrows. Highlight its row along with each of them.
+            // `part.events` lists the dependencies that this read or write proves. Highlight the row whenever the arrow
+            // for one of those dependencies is highlighted.
             for &event in &part.events {
                 pen.event_group(event, Tone::Established, |pen| {
                     let half_height = self.row_height / 2.0 - 3.0;
@@ -157,9 +159,9 @@ impl<'a> CycleLayout<'a> {
         }
     }
 
-    /// Returns the y coordinate at which the arrow with index `event` attaches to a transaction's card. The arrow
-    /// attaches to the row of the read or write that proves the dependency. If the card has no such row, the arrow
-    /// attaches to the header.
+    /// Returns the y coordinate at which the arrow for `event` attaches to a transaction's card. The arrow attaches to
+    /// the row of the read or write that proves the dependency. If the card has no such row, the arrow attaches to the
+    /// header.
     fn arrow_y(&self, card_index: usize, event: usize) -> f64 {
         let top = self.cards[card_index].top_left.y;
         let mut parts = self.transactions[card_index].parts.iter();
@@ -169,8 +171,8 @@ impl<'a> CycleLayout<'a> {
         })
     }
 
-    /// Draws the arrow from a transaction to the next one. The arrow's label says why the first must precede the
-    /// second.
+    /// Draws the arrow from a transaction to the next one. The arrow's label says why the two transactions must be in
+    /// that order.
     fn draw_arrow(&self, pen: &mut Pen<'_>, index: usize) {
         let next = (index + 1) % self.cards.len();
         let [source, target] = [index, next].map(|index| &self.cards[index]);

@@ -1,5 +1,7 @@
 //! Plots latency against messages per operation, to show the trade-off between the two. Each program appears as a
-//! point. The limits that a challenge sets on both metrics appear as a box.
+//! point. A challenge (a programming exercise) may limit both metrics. The region within those limits appears as a box.
+//!
+//! The chart has one *panel* for each latency statistic, such as the median or the maximum.
 
 use crate::svg::{Svg, px};
 use crate::text::rounded;
@@ -24,23 +26,23 @@ const HEIGHT: f64 = 480.0;
 const TOP: f64 = 92.0;
 const BOTTOM: f64 = 404.0;
 
-/// The width of the axis labels to the left of a panel, in pixels.
+/// The width, in pixels, that is reserved for the labels of a panel's y axis.
 const AXIS_WIDTH: f64 = 44.0;
 
 /// The margin around the chart, in pixels.
 const MARGIN: f64 = 16.0;
 
-/// The character width and the line height, in pixels. These are generous estimates, since the reader's font is
-/// unknown.
+/// The character width and the line height, in pixels. These are generous estimates, since the font depends on the
+/// browser.
 const CHAR_WIDTH: f64 = 7.0;
 const LINE_HEIGHT: f64 = 13.0;
 
-/// The allowed distances between a point and its label in pixels, best first. A label at one of the longer distances is
-/// connected to its point by a leader line.
+/// The allowed distances (in pixels) between a point and its label, best first. If a label needs more than the shortest
+/// distance, a line (with the CSS class `leader`) connects it to its point.
 const LABEL_DISTANCES: [f64; 4] = [8.0, 20.0, 34.0, 50.0];
 
-/// A chart of the best trade-offs (the *frontier*) between latency and messages per operation. It has one panel for
-/// each latency statistic, such as the median or the maximum.
+/// A chart of latency against messages per operation. The programs with the best trade-offs form the Pareto frontier,
+/// which gives the type its name.
 pub struct Frontier {
     /// The title.
     pub title: String,
@@ -136,7 +138,7 @@ impl Kind {
 }
 
 impl Frontier {
-    /// Returns the chart as an SVG document that follows the reader's light or dark theme.
+    /// Returns the chart as an SVG document that follows the browser's light or dark theme.
     pub fn to_svg(&self) -> String {
         let label = format!("{}. {}", self.title, self.subtitle);
         let attributes = [("role", "img".to_owned()), ("aria-label", label)];
@@ -197,7 +199,7 @@ impl Frontier {
                 y_axis.position(limit.latencies[panel]),
             );
             svg.rect("limit", (left, BOTTOM), corner).empty();
-            // Points cluster near the box's top right corner, so the limit's label goes at the top left.
+            // Many points lie near the top right corner of the box, so the limit's label goes at the top left.
             let area = Rect::text_bounds(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
             svg.text("limit", (area.left, area.baseline()), &limit.name);
             placer.occupied_areas.push(area);
@@ -256,8 +258,8 @@ impl Frontier {
     }
 }
 
-/// Draws a point's marker: a diamond, a square or a circle. The shapes help to tell the kinds of program apart without
-/// relying on color.
+/// Draws a point's marker: a diamond, a square or a circle. The shape depends on `kind`, so that the chart does not
+/// rely on color alone.
 fn draw_marker(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
     let class_if_incorrect = if is_correct { "" } else { " wrong" };
     let shape = match kind {
@@ -274,7 +276,7 @@ fn draw_marker(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) 
         .empty();
 }
 
-/// An axis. It is linear if it has to show zero, and logarithmic otherwise.
+/// An axis of a panel. The scale is logarithmic if all values are positive, and linear otherwise.
 struct Axis {
     is_logarithmic: bool,
     low: f64,
@@ -356,8 +358,8 @@ impl Rect {
         }
     }
 
-    /// Returns the bounding box of `text` if it is anchored at `(x, y)` and extends in the direction `(dx, dy)`. Both
-    /// `dx` and `dy` are -1, 0 or 1, where 0 centers the text on the anchor.
+    /// Returns the bounding box of `text`. The text is anchored at `(x, y)` and extends in the direction `(dx, dy)`.
+    /// Each of `dx` and `dy` is -1, 0 or 1, where 0 centers the text on the anchor.
     fn text_bounds(text: &str, (x, y): (f64, f64), (dx, dy): (f64, f64)) -> Rect {
         let width = CHAR_WIDTH * text.chars().count() as f64;
         let left = x + (dx - 1.0) * width / 2.0;
@@ -405,7 +407,7 @@ impl LabelPlacer {
             |distance, direction| Rect::text_bounds(text, anchor(distance, direction), direction);
         let obscured_pixel_count = |&(distance, direction): &(f64, (f64, f64))| {
             let area = area(distance, direction);
-            // A rectangle's overlap with itself is its full size.
+            // `area.overlap(area)` is the size of the whole label, in square pixels.
             let pixels_outside_frame = area.overlap(area) - area.overlap(self.frame);
             let overlapping_pixels: f64 = self
                 .occupied_areas

@@ -10,7 +10,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let is_wide = layout == Layout::Wide;
     let name_widths = grid.rows.iter().map(|row| text_width(&row.name, 17.0));
     // `cells_x` is the x coordinate of the cells' left edge. The wide layout puts each row's name to the left of the
-    // cells, and the narrow layout puts it above them. `layout.pick(wide, narrow)` selects the value for this layout.
+    // cells. The narrow layout puts the name above the cells.
     let cells_x = layout.wide_or_narrow(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
     let cells = grid.rows.iter().flat_map(|row| &row.cells);
     let texts = cells.map(|cell| &cell.text);
@@ -54,7 +54,8 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
                             center.y + sign * 17.0,
                         )
                     });
-                    // A cell's tone is its role in the explanation of an anomaly. The tone determines the CSS class.
+                    // A cell's *tone* says what the cell means, for example that its value is wrong. The tone
+                    // determines the CSS class.
                     let class = match (cell.text.is_empty(), cell.tone) {
                         (true, _) => "cell",
                         (false, Tone::Established) => "cell cell-holds",

@@ -1,8 +1,10 @@
 //! Draws the explanation of an anomaly as SVG.
 //!
-//! The page that embeds a picture must also include the stylesheet `explanation.css`. Each shape has a CSS class that
-//! says what the shape represents. An explanation contains a list of events, and a shape's `data-event` attribute
-//! identifies the event that the shape shows.
+//! The page that embeds a picture must also include the stylesheet `explanation.css`. Each SVG element has a CSS class
+//! that says what the element represents.
+//!
+//! An explanation lists the events that led to the anomaly. If an SVG element illustrates one of these events, its
+//! `data-event` attribute identifies the event.
 
 mod cycle;
 pub mod frontier;
@@ -24,7 +26,7 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// Returns the argument that corresponds to this layout.
+    /// Returns `wide` or `narrow`, depending on the layout.
     fn wide_or_narrow<T>(self, wide: T, narrow: T) -> T {
         match self {
             Layout::Wide => wide,

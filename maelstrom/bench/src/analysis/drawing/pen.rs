@@ -96,8 +96,9 @@ pub(super) fn draw(
 }
 
 impl Pen<'_> {
-    /// Draws the shapes of one event as an SVG group, so that the web page can highlight them together. `event` is the
-    /// event's index in the explanation of the anomaly, and `tone` selects the color and style.
+    /// Calls `draw_shapes` inside an SVG group, so that the web page can highlight the shapes together. An anomaly is
+    /// explained as a list of events, and the group illustrates the event at index `event`. `tone` selects the group's
+    /// color and style.
     pub fn event_group(
         &mut self,
         event: usize,
@@ -133,7 +134,7 @@ impl Pen<'_> {
             .rounded_rect(class, (from.x, from.y), (to.x, to.y), radius);
     }
 
-    /// Draws lines of text in a rounded box (a pill) centered on `center`.
+    /// Draws a *pill*, which is a rounded box that holds one or more lines of text.
     pub fn pill(&mut self, class: &str, center: Point, lines: &[String]) {
         let (width, height) = self.pill_size(lines);
         let corner = |sign: f64| {
@@ -150,7 +151,7 @@ impl Pen<'_> {
         }
     }
 
-    /// Draws a small label that shows a message's payload or a missing value.
+    /// Draws a small label, such as a message's payload or a value that a read missed.
     pub fn badge(&mut self, center: Point, label: &str) {
         self.pill("token", center, &[label.to_owned()]);
     }

@@ -5,7 +5,8 @@
 //! This lets gaps of 0.3 ms and 17 s fit in one picture.
 //!
 //! There are two layouts. Time runs to the right in the wide layout, and downward in the narrow layout.
-//! `layout.pick(wide, narrow)` selects the value for the layout in use. All positions and lengths are in pixels.
+//! `layout.wide_or_narrow(a, b)` returns `a` in the wide layout and `b` in the narrow layout. All positions and lengths
+//! are in pixels.
 
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use super::space_time::{Lanes, TimeAxis};
 /// Timestamps that are closer together than this share a column.
 const COLUMN_RESOLUTION: Duration = Duration::from_micros(500);
 
-/// The minimum length of a message along the time axis, in pixels.
+/// The minimum length of a message's arrow along the time axis, in pixels.
 pub(super) const MIN_MESSAGE_LENGTH: f64 = 62.0;
 
 /// A mark, with the columns in which it starts and ends.
@@ -76,6 +77,7 @@ impl<'a> Placement<'a> {
 
     /// Returns the width and the height of the picture.
     pub fn size(&self) -> (f64, f64) {
+        // `across(n)` is the position of lane `n`, measured perpendicular to the time axis.
         let lanes_extent =
             self.lanes.across(self.timeline.lanes.len().max(1)) - self.lanes.pitch / 2.0;
         self.layout.wide_or_narrow(
@@ -86,7 +88,8 @@ impl<'a> Placement<'a> {
 
     /// Assigns the start and end of each mark to a column.
     fn assign_columns(&mut self) {
-        // Each boundary is the start or the end of a mark: `(time, event index, is_end, mark index)`.
+        // Each boundary is the start or the end of a mark: `(time, event index, is_end, mark index)`. Every mark
+        // illustrates an event, and the index of that event breaks ties between equal times.
         let mut boundaries = Vec::new();
         for (index, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
             boundaries.push((mark.from, mark.event, false, index));
@@ -136,8 +139,8 @@ impl<'a> Placement<'a> {
             self.layout
                 .wide_or_narrow(14.0 + text_width(name, 20.0), 30.0)
         };
-        // For each lane, the position at which its free space starts. The free space initially starts after the lane's
-        // name, and later after the last operation that was placed on the lane.
+        // For each lane, the position at which its free space starts. Initially, only the lane's name takes up space.
+        // Each operation on the lane then moves this position forward.
         let mut free_space_starts: Vec<f64> = self.timeline.lanes.iter().map(name_extent).collect();
         let mut position = free_space_starts
             .iter()
@@ -214,7 +217,8 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// Returns the point that lies at `position` along the time axis and `offset` pixels to the side of `lane`.
+    /// Returns a point near `lane`. `position` is measured along the time axis, and `offset` is the sideways distance
+    /// from the lane.
     pub fn point(&self, position: f64, lane: usize, offset: f64) -> Point {
         self.lanes
             .point(position, self.lanes.across(lane) + offset)

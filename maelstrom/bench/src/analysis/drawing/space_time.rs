@@ -1,8 +1,8 @@
 //! Draws space-time diagrams. Each node has a line called its *lane*, time runs along the lanes, and messages are
 //! arrows from one lane to another.
 //!
-//! A position has two components, both in pixels. `along` is measured along the time axis, and `across` is measured at
-//! a right angle to that axis.
+//! A position has two components, both in pixels. The component `along` is parallel to the time axis, and the component
+//! `across` is perpendicular to it.
 //!
 //! This module is used for anomaly reports, for `messages.svg`, and for the pictures in the lessons. The callers differ
 //! in their time scales and style sheets. Each caller therefore converts its times to pixels, and styles the shapes
@@ -15,11 +15,11 @@ use crate::svg::Svg;
 /// The corner radius of rectangles, in pixels.
 const CORNER_RADIUS: f64 = 4.0;
 
-/// The radius of a dot, and half the width of a cross, in pixels.
+/// The radius of the markers (dots and crosses), in pixels.
 const MARKER_RADIUS: f64 = 7.0;
 
-/// A partition is drawn as a line inside a shaded band. This is the gap between each end of the line and the edge of
-/// the band, in pixels.
+/// A network partition is drawn as a line inside a shaded band. This is the gap between each end of the line and the
+/// edge of the band, in pixels.
 const PARTITION_LINE_INSET: f64 = 6.0;
 
 /// The direction in which time runs.
@@ -120,7 +120,8 @@ impl Lanes {
         end
     }
 
-    /// Draws a bar on a node's lane, to show that the node is in some state. `thickness` is in pixels.
+    /// Draws a bar on a node's lane, to mark a period that the node spends in a particular state. `thickness` is in
+    /// pixels.
     pub fn bar(&self, svg: &mut Svg, class: &str, lane: usize, along: Range<f64>, thickness: f64) {
         let middle = self.across(lane);
         self.band(

@@ -1,4 +1,4 @@
-//! Draws the timeline of an anomaly's explanation as a labeled space-time diagram.
+//! Draws the events that led to an anomaly, in the form of a labeled space-time diagram.
 //!
 //! Each node has a *lane*, which is a line parallel to the time axis. A *mark* is an element of the diagram, such as an
 //! operation or a message. A *column* is a position on the time axis at which marks start or end.
@@ -101,7 +101,7 @@ impl Placement<'_> {
                     &mark.label,
                 );
             }
-            // A message without an end column never arrived.
+            // This message has no end column, which means that it never arrived.
             Shape::Message => {
                 let ends = [
                     on_lane(from_lane, start),
@@ -122,7 +122,7 @@ impl Placement<'_> {
                     .bar(pen.svg, "span", from_lane, start..end, width);
                 self.draw_span_label(pen, mark, start, end);
             }
-            // A note says that an expected event did not happen. It is drawn next to the lane.
+            // A `Note` says that an expected event did not happen. It is drawn next to the lane.
             Shape::Note if self.layout == Layout::Wide => {
                 let (class, label_offset) =
                     if text_width(&mark.label, 17.0) < self.end - start - 20.0 {
@@ -149,7 +149,8 @@ impl Placement<'_> {
         }
     }
 
-    /// Draws an operation as a pill-shaped label, with its annotations (`mark.beside`) above or below the pill.
+    /// Draws an operation as a pill-shaped label. Its annotations (`mark.beside`) go above the pill, or below the pill
+    /// if the operation's result is wrong.
     fn draw_operation(&self, pen: &mut Pen<'_>, mark: &Mark, center: Point) {
         let lines = self.label_lines(&mark.label);
         pen.pill("pill", center, &lines);
@@ -210,7 +211,7 @@ impl Placement<'_> {
     /// Shades the period during which a fault is active. For a partition, also draws a line between the separated
     /// lanes.
     fn draw_band(&self, pen: &mut Pen<'_>, mark: &Mark, [start, end]: [f64; 2]) {
-        // The two lanes differ only for a partition, where they are the ends of a blocked link.
+        // For a partition, these lanes are the two ends of a blocked link. For any other fault, they are the same lane.
         let ([sender_lane, receiver_lane], margin) = (mark.lanes, self.lanes.pitch * 0.45);
         let [first_lane, last_lane] = if sender_lane == receiver_lane && mark.shape == Shape::Cut {
             [sender_lane, sender_lane]

@@ -15,7 +15,7 @@ const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// A completed read or write of a key in a key-value service. A successful compare-and-set counts as a write.
 pub(super) struct Access {
-    /// The endpoint index of the node that sent the request.
+    /// The node that sent the request, as an index into the message table's list of endpoints.
     pub node: usize,
     /// The index of the request's row in the message table.
     pub request: usize,
@@ -35,6 +35,7 @@ impl Access {
         let request = &records.table.rows[self.request];
         let is_during_operation =
             (invocation.time..=completion.time).contains(&to_history_time(request.sent_us));
+        // `ends` returns the names of the message's sender and receiver.
         let [sender, _] = records.table.ends(request);
         is_during_operation && sender == records.node(operation)
     }
@@ -47,6 +48,7 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
     for (request, row) in table.rows.iter().enumerate() {
         let [_, receiver] = table.ends(row);
         let is_sent_to_service = role(receiver) == EndpointRole::Service;
+        // `answer` is the row index of the reply, if there is one.
         let Some(reply) = row.answer.filter(|_| is_sent_to_service) else {
             continue;
         };

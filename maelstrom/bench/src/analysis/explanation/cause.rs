@@ -2,9 +2,9 @@
 //!
 //! A cause refers to its evidence by index:
 //!
-//! - A network message is a `Row`, an index into the run's message table.
-//! - An operation is an index into the history. Examples are the `usize` fields `poll`, `send` and `add`.
-//! - A fault is an index into [`Records::faults`]. Examples are the fields `kill` and `partition`.
+//! - A field of type `Row` identifies a network message. It is an index into the run's message table.
+//! - `usize` fields such as `poll`, `send` and `add` identify an operation. They are indices into the history.
+//! - `usize` fields such as `kill` and `partition` identify a fault. They are indices into [`Records::faults`].
 //!
 //! A *service* is one of the key-value stores that Eddy provides to the nodes, such as `lin-kv`.
 
@@ -20,8 +20,8 @@ pub(super) type Row = usize;
 /// A cause of an anomaly.
 ///
 /// If several causes apply, Eddy reports the cause that sorts first. The more specific variants are therefore declared
-/// first. Within a variant, the first field decides the order. That field is chosen so that causes with shorter
-/// explanations sort first.
+/// first. Two causes of the same variant are ordered by their fields. The fields are arranged so that the cause with
+/// the shorter explanation sorts first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cause {
     /// Every poll of a Kafka log skips the entry at the requested offset.
@@ -35,10 +35,11 @@ pub(super) enum Cause {
         message: Row,
         error: Row,
     },
-    /// A node overwrote a value in a service without having read that value. Each `Row` here is a request to the
-    /// service.
+    /// A node overwrote a value in a service without having read that value. `write` is the request that overwrote it.
+    /// The other fields are also requests to the service.
     LostUpdate {
-        /// The read on which `lost_write` was based, if it returned the same value as `read`. Otherwise `None`.
+        /// The read on which `lost_write` was based. This field is set only if that read and `read` returned the same
+        /// value.
         same_read: Option<Row>,
         /// The read on which `write` was based.
         read: Row,
@@ -89,15 +90,16 @@ pub(super) enum Cause {
         partition: usize,
         executions: [Execution; 2],
     },
-    /// Two nodes received the same two list elements, but in opposite orders.
+    /// Two nodes received the same two list elements, but in opposite orders. `messages` pairs each delivery with the
+    /// element that it carried.
     CrossedUpdates {
         key: Value,
         elements: [Value; 2],
         nodes: [String; 2],
         messages: Vec<(Row, Value)>,
     },
-    /// A node replied from its local state while a partition separated it from `writer`, the node that had executed a
-    /// write.
+    /// A node replied from its local state, and so missed a write. A partition separated the node from `writer`, the
+    /// node that had executed the write.
     IsolatedAnswer {
         partition: usize,
         execution: Execution,
@@ -126,7 +128,7 @@ pub(super) enum Cause {
     },
     /// A node replaced its own set with a set that it received, instead of merging the two.
     SetReplaced { path: DeliveryPath, message: Row },
-    /// A node lacks an element because every message that carried the element to the node was dropped.
+    /// A node lacks an element because the network dropped every message that would have delivered the element.
     NeverResent {
         path: DeliveryPath,
         attempts: Vec<Row>,
@@ -138,7 +140,8 @@ pub(super) enum Cause {
         received_at: Duration,
         was_read: bool,
     },
-    /// A node lacks an element because its neighbor had the element but never forwarded it.
+    /// A node lacks an element because its neighbor had the element but never forwarded it. The operation
+    /// `neighbor_read` shows that the neighbor had the element.
     NotForwarded {
         /// Whether the two nodes exchanged no messages at all, although the topology makes them neighbors.
         has_exchanged_no_messages: bool,
@@ -173,10 +176,10 @@ pub(super) enum Cause {
     RoundedIds,
     /// Two nodes generate the same sequence of IDs, which begins with `prefix`.
     SameIdSequence { prefix: Vec<Value> },
-    /// The failure depends on the loss of this message. To confirm this cause, Eddy replays the run and delivers the
+    /// The anomaly occurs only if this message is lost. To confirm this cause, Eddy replays the run and delivers the
     /// message.
     DependsOnDroppedMessage { message: Row },
-    /// The failure depends on this fault. To confirm this cause, Eddy replays the run without the fault.
+    /// The anomaly occurs only with this fault. To confirm this cause, Eddy replays the run without the fault.
     DependsOnFault { fault: usize },
 }
 
@@ -203,7 +206,7 @@ impl From<Vec<Row>> for DeliveryPath {
 pub(super) struct Execution {
     pub operation: usize,
     pub node: String,
-    /// The requests that forwarded the operation to `node`.
+    /// The messages by which other nodes forwarded the request to `node`.
     pub hops: Vec<Row>,
     /// When the request arrived at `node`.
     pub arrived_at: Duration,
@@ -220,7 +223,7 @@ pub(super) struct PollStart {
     pub first_returned: i64,
 }
 
-/// The wrong order in which the polls of a key return their offsets. The correct order is ascending.
+/// The incorrect order in which a poll returned its offsets. The correct order is ascending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum PollOrder {
     Descending,
@@ -241,9 +244,9 @@ pub(super) struct Merge {
     pub after: i128,
     /// The count that the merge should have produced.
     pub correct: i128,
-    /// The history indices of the `add` operations that the sender's or the receiver's count includes.
+    /// The history indices of the `add` operations that contributed to `before` or to `received`.
     pub adds: Vec<usize>,
-    /// The rule that the node uses to merge, or `None` if the run fits no rule or several rules.
+    /// The merge rule that the node appears to use, or `None` if its merges do not match exactly one rule.
     pub rule: Option<MergeRule>,
     /// Whether messages carry a count per node rather than a single sum.
     pub is_per_node: bool,
@@ -309,12 +312,13 @@ impl Cause {
         )
     }
 
-    /// Returns the *intervention* (a change to apply in a replay) that removes the fault or the message loss behind
-    /// this cause. Returns `None` if the cause involves neither a fault nor a lost message.
+    /// Returns an *intervention*: a change that makes a replay avoid the fault or the message loss behind this cause.
+    /// Returns `None` if the cause involves neither a fault nor a lost message.
     pub fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
         let suspend_fault = |fault: &crate::trace::FaultInterval| match &*fault.name {
-            // A kill or a pause is injected at one instant, so suppress faults only at that instant. The replay still
-            // injects the other faults that began while the node was down.
+            // `SuspendFaults` takes an inclusive time range. A kill or a pause is injected at one instant, so the range
+            // covers only that instant. A longer range would also remove other faults that began while the node was
+            // down.
             "kill" | "pause" => Intervention::SuspendFaults(fault.from, fault.from),
             _ => Intervention::SuspendFaults(
                 fault.from,

@@ -1,6 +1,6 @@
 //! Builds the explanation of an anomaly from *events* and *marks*. An event is one sentence about an operation, a
 //! message or a fault. A mark is a shape that represents an event in the timeline picture. The timeline has one lane
-//! per node. A mark's *tone* (neutral or wrong, for example) determines its color.
+//! per node. A mark's *tone*, such as `Plain` or `Wrong`, determines its color.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use crate::trace::{FaultInterval, MessageRow};
 #[derive(Clone)]
 pub(super) struct Draft<'a> {
     pub records: &'a Records<'a>,
-    /// The key or set member that the explanation is about.
+    /// What the explanation is about: a key, or a member of a set.
     pub subject: Subject<'a>,
     pub events: Vec<Event>,
-    /// If set, this picture is shown instead of the timeline. It is either a grid of log offsets or a cycle of
+    /// An optional picture that replaces the timeline. The picture is either a grid of Kafka log offsets or a cycle of
     /// transactions, and it refers to events by index.
     pub picture: Option<Picture>,
     timeline: Timeline,
@@ -51,8 +51,8 @@ impl<'a> Draft<'a> {
         sentence.insert_str(sentence.len() - 1, text);
     }
 
-    /// Returns the index of a node's lane, adding a lane at the bottom if necessary. If `node` is the empty string,
-    /// which means "all nodes", the result is 0.
+    /// Returns the index of a node's lane, adding a lane at the bottom if necessary. An empty `node` means "all nodes".
+    /// In that case, no lane is added, and the result is 0.
     pub fn ensure_lane(&mut self, node: &str) -> usize {
         let lanes = &mut self.timeline.lanes;
         if node.is_empty() {
@@ -65,8 +65,8 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// Adds a mark for an event. The mark extends from the lane of `nodes[0]` to the lane of `nodes[1]`. It starts at
-    /// time `from` and ends at time `to`, which is `None` if the mark has no end time.
+    /// Adds a mark for an event. The mark extends from the lane of `nodes[0]` to the lane of `nodes[1]`. `from` is the
+    /// mark's start time, and `to` is its end time, if it has one.
     pub fn add_mark(
         &mut self,
         (event, tone, label): (usize, Tone, &str),
@@ -101,7 +101,7 @@ impl<'a> Draft<'a> {
         self.add_mark((event, tone, label), shape, [node; 2], time_range);
     }
 
-    /// Sets the end time of every span in the lane of `node` to `at`. A span is a bar that shows a node's state.
+    /// Ends all of a node's *spans* at the given time. A span is a bar that shows how long the node was in some state.
     pub fn close_spans(&mut self, node: &str, at: Duration) {
         let lane = self.ensure_lane(node);
         let marks = self.timeline.marks.iter_mut();
@@ -178,7 +178,7 @@ impl<'a> Draft<'a> {
         self.add_labeled_operation(operation, at, tone, label_and_text)
     }
 
-    /// Adds an operation to the lane of its node, using the given label and sentence. Returns the index of the event.
+    /// Adds an event and a mark for an operation, using the given label and sentence. Returns the event's index.
     pub fn add_labeled_operation(
         &mut self,
         operation: &Operation,
@@ -197,13 +197,14 @@ impl<'a> Draft<'a> {
             (at, None),
         );
         if let Some(mark) = self.timeline.marks.last_mut().filter(|_| client != node) {
+            // Show the client's name beside the mark.
             mark.beside.push(client);
         }
         event
     }
 
-    /// Adds an event and a mark for a fault. If the fault is a partition or a kill, `blocked_link` may name the sender
-    /// and the receiver of a message that the fault blocked.
+    /// Adds an event and a mark for a fault. If the explanation involves a message that a partition or a kill blocked,
+    /// `blocked_link` holds that message's sender and receiver.
     pub fn add_fault(&mut self, fault: &FaultInterval, blocked_link: Option<[&str; 2]>) {
         let (text, nodes) = match (&*fault.name, blocked_link) {
             ("partition", Some([a, b])) => {
@@ -251,9 +252,9 @@ impl<'a> Draft<'a> {
         self.timeline.clash = Some((correct_event, wrong_event));
     }
 
-    /// Adds the server-to-server messages that were sent before the explanation's last operation. This happens only if
-    /// the run is so small that all of its server-to-server messages would fit. In such a run, the order of the
-    /// messages usually matters.
+    /// Adds the run's server-to-server messages, but only if all of them fit within `EVENTS_MAX`. In such a small run,
+    /// the order of the messages usually matters. Messages are omitted if they were sent after the explanation's last
+    /// operation.
     fn add_messages_if_all_fit(&mut self) {
         let records = self.records;
         let shown_records: Vec<Record> = self.events.iter().map(|event| event.record).collect();
@@ -289,7 +290,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Builds the explanation. `anomaly` is the anomaly's name. The headline consists of `claim` (what went wrong) and
-    /// `cause` (why). Events are sorted by time, unless the picture is a cycle of transactions.
+    /// `cause` (why). Events are sorted by time, except that a cycle of transactions keeps its own order.
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
             self.add_messages_if_all_fit();
@@ -300,6 +301,7 @@ impl<'a> Draft<'a> {
         if !matches!(picture, Picture::Cycle(_)) {
             order.sort_by_key(|&event| {
                 let Event { at, record, .. } = self.events[event];
+                // Simultaneous events are ordered by their position in the message table.
                 (at.as_micros(), records.message_row(record))
             });
         }

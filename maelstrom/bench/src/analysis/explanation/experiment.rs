@@ -2,9 +2,11 @@
 //! fault, or delivers one message that was dropped. The run must be deterministic.
 //!
 //! A cause is confirmed if the replay passes. But if a run has several independent anomalies, one intervention cannot
-//! make it pass. A cause is therefore also confirmed if two conditions hold: the replay removes the anomaly in
-//! question, and a second replay without any faults passes. The second condition is a safeguard. An intervention
-//! changes the timing of later events, so the anomaly might merely have moved to another place in the run.
+//! make the run pass. A cause is therefore also confirmed if the anomaly in question is gone from the replay, provided
+//! that a second replay without any faults passes.
+//!
+//! The second replay is a safeguard. An intervention changes the timing of later events, so the anomaly might merely
+//! have moved to another place in the run. The second replay shows that the anomaly at least depends on faults.
 
 use std::time::Duration;
 
@@ -45,7 +47,7 @@ impl<'a> Experiments<'a> {
 
     /// Returns the evidence for a cause. If the cause involves a fault or a dropped message, this method replays the
     /// run. Otherwise the only evidence is what the original run recorded. Returns `None` if the replay refutes the
-    /// cause, aborts, or would exceed `REPLAYS_MAX`.
+    /// cause or aborts, or if `REPLAYS_MAX` replays have already run.
     pub fn test_cause(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
         let records = self.records;
         let Some(intervention) = cause.intervention(records) else {
@@ -55,16 +57,16 @@ impl<'a> Experiments<'a> {
         if is_valid(results) {
             return Some(Evidence::ReplayPasses(intervention));
         }
-        // The replay did not pass. If `needs_replay` is true, only a passing replay can confirm the cause, so the cause
-        // is rejected. Any other cause can still be confirmed if its anomaly is gone.
+        // The replay did not pass. Some causes (`needs_replay`) can be confirmed only by a passing replay. For any
+        // other cause, it is enough that the anomaly is gone and that the run passes without faults.
         let is_anomaly_gone = !cause.needs_replay()
             && !anomaly_recurs(&Records::new(results, history, None), records, anomaly);
         (is_anomaly_gone && self.test_without_faults() == Some(Evidence::NeedsFaults))
             .then_some(Evidence::ReplayCures(intervention))
     }
 
-    /// Tests whether the failure depends on faults. Returns `None` if the run had no faults or the replay is
-    /// inconclusive.
+    /// Replays the run without faults. Returns `NeedsFaults` if that replay passes, and `NeedsNoFaults` if it fails
+    /// too. Returns `None` if the original run had no faults or the replay is inconclusive.
     pub fn test_without_faults(&mut self) -> Option<Evidence> {
         if self.records.faults.is_empty() {
             return None;
@@ -76,8 +78,8 @@ impl<'a> Experiments<'a> {
         }
     }
 
-    /// Returns the outcome of the replay with `intervention`. Each replay runs only once. Returns `None` if the replay
-    /// aborted or would exceed `REPLAYS_MAX`.
+    /// Returns the outcome of the replay with `intervention`, and runs that replay unless it is cached. Returns `None`
+    /// if the replay aborted, or if running it would exceed `REPLAYS_MAX`.
     fn replay_cached(&mut self, intervention: Intervention) -> Option<&(Results, History)> {
         let is_new = self
             .outcomes
@@ -124,8 +126,8 @@ fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomal
             })
         }
         Some(Symptom::WrongSum { read }) => {
-            // The error in the sum may have several causes, and the intervention removes only one of them. The anomaly
-            // therefore counts as gone if the size of the error changes.
+            // A counter read returned the wrong sum. Several causes may contribute to the error, and the intervention
+            // removes only one of them. The anomaly therefore counts as gone if the size of the error changes.
             let node = original.node(read);
             let sum_error = |records: &Records<'_>| {
                 let analysis = records.results.workload_as::<CounterAnalysis>()?;
@@ -139,8 +141,8 @@ fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomal
             sum_error(replay) == sum_error(original)
         }
         _ => {
-            // The anomaly recurs if the replay's checker rejects an operation that also appears in the original
-            // explanation.
+            // `anomaly.draft` is the unfinished explanation of the anomaly, and lists the operations involved. The
+            // anomaly recurs if the checker rejects one of those operations in the replay.
             let shown_indices = anomaly.draft.operation_indices();
             let is_same = |a: &Operation, b: &Operation| {
                 (a.process, a.time, &a.value) == (b.process, b.time, &b.value)

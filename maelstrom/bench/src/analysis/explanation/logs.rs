@@ -1,4 +1,7 @@
 //! Quotes the last log lines of the nodes that are involved in a failure.
+//!
+//! The quoted lines accompany the failure's *explanation* (`Results::diagnosis`). An explanation consists of a headline
+//! and a list of the events that led to the failure.
 
 use std::time::Duration;
 
@@ -20,9 +23,9 @@ const LINES_PER_NODE: usize = 3;
 const LINE_CHARS_MAX: usize = 160;
 
 impl Results {
-    /// Sets `self.log_excerpt`. For each node that is involved in the failure, the excerpt holds the few lines that the
-    /// node logged just before its last event in the explanation. Derive the explanation before calling this method,
-    /// because the explanation determines which nodes are involved.
+    /// Sets `self.log_excerpt`. The excerpt holds a few lines from each node that is involved in the failure. These
+    /// lines immediately precede the node's last event in the explanation. Call `explain` first, because the
+    /// explanation determines which nodes are involved.
     #[doc(hidden)]
     pub fn quote_log(&mut self, history: &History, log: &Log) {
         let mut positions: Vec<usize> = Vec::new();
@@ -30,11 +33,11 @@ impl Results {
             let end = log
                 .lines
                 .partition_point(|line| line.at_us <= last_event_time.as_micros() as i64);
-            // The log was truncated before this time, so the relevant lines are missing.
+            // If the log was truncated before the event, the relevant lines are missing.
             if end == log.lines.len() && log.is_truncated {
                 continue;
             }
-            // Skip blank lines, and lines that only repeat a message that the node sent or received.
+            // Skip blank lines, and lines that merely print a sent or received message.
             let node_lines = (0..end).rev().filter(|&position| {
                 let line = &log.lines[position];
                 line.node == node && !line.text.trim().is_empty() && !is_message_echo(&line.text)
@@ -70,8 +73,8 @@ impl Results {
         heading.into_iter().chain(lines).collect()
     }
 
-    /// Returns the nodes that are involved in the failure, each with the time of its last event. The node that gave the
-    /// wrong reply comes first.
+    /// Returns the nodes that are involved in the failure, each with the time of its last event. The explanation's
+    /// events are visited in reverse, so the node that gave the final, wrong reply comes first.
     fn involved_nodes(&self, history: &History) -> Vec<(String, Duration)> {
         let nodes = &self.settings().nodes;
         let completion_time =
@@ -115,7 +118,7 @@ impl Results {
             Vec::new()
         } else {
             // The run is not valid, but there is no explanation. Use the node that received the first unsuccessful
-            // operation. Skip the functions in `NEVER_OK`, which are not meant to succeed.
+            // operation. Skip the operation types in `NEVER_OK`, which are not meant to succeed.
             let first_failure = history.clients().find(|op| {
                 matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
             });
@@ -146,8 +149,8 @@ mod tests {
     use crate::check::check;
     use crate::workload::{GSet, Settings};
 
-    /// Returns the log excerpt for a three-node run. The history has an entry every 10 ms. Each item of `lines` holds a
-    /// time in milliseconds, a node name and the logged text.
+    /// Returns the log excerpt for a three-node run. The entries in `operations` are 10 ms apart. Each item of `lines`
+    /// holds a time in milliseconds, a node name and the logged text.
     fn excerpt(operations: &str, lines: &[(i64, &str, &str)], is_truncated: bool) -> Vec<String> {
         let history = history(operations);
         let settings = Settings::new(&GSet, ["n0", "n1", "n2"].map(str::to_owned).to_vec());

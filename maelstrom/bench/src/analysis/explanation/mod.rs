@@ -5,9 +5,9 @@
 //! anomaly  →  detect  →  experiment  →  render
 //! ```
 //!
-//! Module `anomaly` finds the operations that contradict each other. Module `detect` searches the run's history,
-//! messages and faults for possible causes. In a simulated run, module `experiment` replays the run to test each cause
-//! that involves a fault. Module `render` turns the first confirmed cause into text.
+//! The `anomaly` module finds the operations that contradict each other. `detect` searches the run's history, messages
+//! and faults for possible causes. If the run was simulated, `experiment` replays it to test each cause that involves a
+//! fault. `render` turns the first confirmed cause into text.
 //!
 //! The same [`Explanation`] appears on the console, in the HTML pages, in `results.json` and in the report of a shrunk
 //! (minimized) run. Its [`Picture`] describes how to draw it.
@@ -55,8 +55,7 @@ impl Explanation {
     /// Explains the first anomaly that the workload's checker found, or returns `None` if it found none. If `messages`
     /// is `None`, the explanation contains only operations and faults.
     ///
-    /// `results` may already hold an explanation whose cause was tested by replaying the run. In that case, this
-    /// function returns the stored explanation.
+    /// If `results` already holds an explanation that was tested by replaying the run, returns that explanation.
     pub fn of(
         results: &Results,
         history: &History,
@@ -125,7 +124,7 @@ impl Explanation {
             .collect()
     }
 
-    /// Builds an explanation that lists the first operations and faults of the run. This is for runs in which the
+    /// Builds an explanation that lists the run's first few operations and faults. This is for runs in which the
     /// workload's checker found no anomaly. `claim` becomes the headline.
     pub fn of_operations(
         results: &Results,
@@ -137,7 +136,8 @@ impl Explanation {
         anomaly::first_operations(&records).finish("", &claim, None)
     }
 
-    /// Returns the names of the faults (such as `partition`) whose start or end is among this explanation's events.
+    /// Returns the names of the faults that this explanation mentions, such as `partition`. A fault is included if its
+    /// start or its end is one of the events.
     pub fn faults(&self, history: &History) -> BTreeSet<String> {
         let fault_indices = self.events.iter().filter_map(|event| match event.record {
             Record::Fault(index) => Some(index),
@@ -154,9 +154,9 @@ impl Explanation {
     }
 }
 
-/// Describes the path of each value through the cluster, in one line per value. The line says how the value spread, and
-/// why some nodes never received it. Omits values that reached every node, and values that cannot be traced in the
-/// messages.
+/// Describes how each of `values` (set elements or broadcast values) traveled through the cluster. Returns one line per
+/// value. The line says how the value spread, and why some nodes never received it. Omits values that reached every
+/// node, and values that cannot be traced in the messages.
 pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<String> {
     let values: Vec<String> = values.iter().filter_map(element).collect();
     let find_fields = || ValueFields::learn(history, table, ValueKind::Elements, &values);

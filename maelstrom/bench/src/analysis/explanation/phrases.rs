@@ -20,8 +20,8 @@ const ELEMENTS_SHOWN: usize = 5;
 /// An excerpt of a list shows the relevant element, and this many elements on each side of it.
 const CONTEXT_ELEMENTS: usize = 2;
 
-/// The key or set member that an explanation is about. If there is a key, an operation is described only by its effect
-/// on that key. If there is a member, a read is described only by whether it returned that member.
+/// What an explanation is about: a key, or a member of a set. If `key` is given, an operation is described only by its
+/// effect on that key. If `member` is given, a read is described only by whether it returned that member.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Subject<'a> {
     pub key: Option<&'a Value>,
@@ -81,7 +81,7 @@ impl<'a> KeyAccess<'a> {
         (observed.is_some() || written.is_some()).then_some(KeyAccess { observed, written })
     }
 
-    /// Describes the access twice: as a short label, and as a verb phrase.
+    /// Returns two descriptions of the access: a short label and a verb phrase.
     fn describe(&self, key: &Value) -> (String, String) {
         let key = key.to_prose();
         match [self.observed, self.written].map(|value| value.map(|value| excerpt(value, None))) {
@@ -137,6 +137,7 @@ pub(super) fn describe_operation(
     let (invocation, completion) = records.invocation_and_completion(operation);
     let ok_completion = records.ok_completion(operation);
     let (f, value) = (&*invocation.f, &ok_completion.unwrap_or(invocation).value);
+    // The two suffixes differ only on success, when `ack_suffix` mentions the acknowledgment.
     let (outcome_suffix, ack_suffix) = match completion.map(|entry| entry.kind) {
         Some(Kind::Ok) => ("", ", and it was acknowledged"),
         Some(Kind::Fail) => (", which was refused", ", which was refused"),
@@ -184,6 +185,7 @@ pub(super) fn describe_operation(
         ("leader", Some(_), _) => {
             let field = |name: &str| value.get(name).map(Value::to_prose).unwrap_or_default();
             let (leader, term, from_node) = (field("leader"), field("term"), node_phrase(" from "));
+            // Write "heard from n1 that it leads" rather than "heard from n1 that n1 leads".
             let leader_name = if from_node.ends_with(&format!(" {leader}")) {
                 "it"
             } else {
@@ -247,9 +249,9 @@ pub(super) fn describe_echo_reply(completion: &Operation) -> String {
     shortened(&text, VALUE_CHARS_MAX)
 }
 
-/// Formats the value of an operation as the text that follows the function name `f`. For example, `write` may be
-/// followed by `4 to key 0`, and `poll` by `{k1: [[3, 7]]}`. Returns an empty string for `nil`. Lists in transactions
-/// are shortened to their last `elements_max` elements.
+/// Formats an operation's value for display after the function name `f`. For example, the result may be `4 to key 0` if
+/// `f` is `write`, or `{k1: [[3, 7]]}` if `f` is `poll`. Returns an empty string for `nil`. Lists in transactions are
+/// shortened to their last `elements_max` elements.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
     let key_and_value = value.as_seq().filter(|_| workload == "lin-kv");
     let strip_function_name = |text: String| match text.strip_prefix(f) {

@@ -1,4 +1,4 @@
-//! Bundles everything that was recorded about a run, and provides the queries that explanations need.
+//! Bundles everything that was recorded about a failed run. These records are used to explain the failure.
 //!
 //! The *message table* lists the messages of the run, and a *row* is an index into that table. An *endpoint* is a
 //! sender or receiver of messages: a client, a node or a service.
@@ -34,10 +34,10 @@ pub(super) struct Records<'a> {
     accesses: OnceCell<Vec<Vec<Access>>>,
 }
 
-/// The maximum number of recent reads that are searched for an element.
+/// The maximum number of reads that `recent_set_reads` returns.
 const SEARCHED_READS_MAX: usize = 1000;
 
-/// A read of a set, and whether it contains a particular element.
+/// A read of a set. `has_element` says whether the read returned the element that the caller is looking for.
 pub(super) struct SetRead<'a> {
     pub read: &'a Operation,
     pub node: String,
@@ -84,8 +84,8 @@ impl<'a> Records<'a> {
         })
     }
 
-    /// Finds the last kill whose victim had already acknowledged an addition to a counter, and describes that kill in a
-    /// sentence.
+    /// Looks for a node that acknowledged a counter's `add` operation and was later killed. Returns a sentence that
+    /// describes the last such kill.
     pub fn describe_kill_after_add(&self) -> Option<String> {
         let has_acknowledged_add = |node: &String, until: Duration| {
             let mut earlier_operations = self.history.clients().take_while(|op| op.time <= until);
@@ -110,8 +110,8 @@ impl<'a> Records<'a> {
         })
     }
 
-    /// Returns the most recent successful reads of the set, latest first. Each `SetRead` says whether the read contains
-    /// `element`.
+    /// Returns the most recent successful reads in a set workload, latest first. Each `SetRead` says whether the read
+    /// returned `element`.
     pub fn recent_set_reads(&self, element: &Value) -> Vec<SetRead<'a>> {
         let reads = self
             .history
@@ -166,7 +166,7 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns the completion of an operation if it succeeded.
+    /// Returns the operation's completion, or `None` if the operation did not succeed.
     pub fn ok_completion(&self, operation: &Operation) -> Option<&'a Operation> {
         self.invocation_and_completion(operation)
             .1
@@ -179,8 +179,8 @@ impl<'a> Records<'a> {
         node.unwrap_or_else(|| self.client(operation))
     }
 
-    /// Returns the node that an operation was sent to, or `None` if it is unknown. Looks first at the messages, then at
-    /// the operation's value, and finally at the assignment of clients to nodes.
+    /// Returns the node that an operation was sent to, or `None` if that node is unknown. Looks first at the messages,
+    /// then at the `node` field of the operation's value, and finally at the assignment of clients to nodes.
     pub fn known_node(&self, operation: &Operation) -> Option<String> {
         let from_messages = self.client_and_node(operation).map(|[_, node]| node);
         let from_value = operation.value.get("node").and_then(Value::as_str);
@@ -194,7 +194,7 @@ impl<'a> Records<'a> {
             .map(str::to_owned)
     }
 
-    /// Returns the names of the client and the node of an operation, if the messages show them.
+    /// Returns the sender and the receiver of an operation's request, or `None` if the request was not recorded.
     fn client_and_node(&self, operation: &Operation) -> Option<[&'a str; 2]> {
         let request = self.request_row(operation)?;
         Some(self.table.ends(&self.table.rows[request]))
@@ -209,8 +209,8 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Describes a client's action, for example `client c3 read 5 from n1`. The preposition and the node are left out
-    /// if the node is unknown.
+    /// Describes a client's action, as in `client c3 read 5 from n1`. In this example, `action` is `"read 5"` and
+    /// `preposition` is `" from "`. If the node is unknown, the description ends after `action`.
     pub fn describe_action(
         &self,
         operation: &Operation,
@@ -231,9 +231,9 @@ impl<'a> Records<'a> {
         node.map_or_else(String::new, |node| format!("{preposition}{node}"))
     }
 
-    /// Returns the subject and verb of a sentence about `operations`. The subject is their nodes and the verb is
-    /// `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, uses the clients and `client_verb` instead, as in
-    /// `client 3 found`.
+    /// Returns the subject and verb of a sentence about `operations`. The result normally consists of the operations'
+    /// nodes and `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, it consists of the clients and
+    /// `client_verb`, as in `client 3 found`.
     pub fn subject_and_verb(
         &self,
         operations: &[&Operation],
@@ -270,6 +270,7 @@ impl<'a> Records<'a> {
     /// Returns the row of the first request that the client sent for `operation`.
     pub fn request_row(&self, operation: &Operation) -> Option<usize> {
         let request_rows = self.request_rows.get_or_init(|| {
+            // Iterate in reverse, so that an operation's earliest row is inserted last and replaces its other rows.
             let rows = self.table.rows.iter().enumerate().rev();
             let requests = rows.filter_map(|(row_index, row)| Some((row.operation?, row_index)));
             requests.collect()
@@ -289,8 +290,8 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns the fault that dropped a message. The kind of fault must match the recorded reason for the drop (the
-    /// message's fate), and the fault must have been active while the message was in flight.
+    /// Returns the fault that dropped a message. The message's `fate` records why it was dropped, and thus determines
+    /// the kind of fault. The fault must have been active while the message was in flight.
     pub fn fault_that_dropped(&self, message: &MessageRow) -> Option<&FaultInterval> {
         let kind = match message.fate? {
             Fate::Partitioned => "partition",

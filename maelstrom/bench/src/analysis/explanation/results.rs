@@ -1,4 +1,4 @@
-//! Adds an `Explanation` of the failure to the results of a run. The explanation is stored in the field `diagnosis`.
+//! Explains why a run failed, and stores the `Explanation` in the `diagnosis` field of the run's results.
 
 use super::{Explanation, Replay};
 use crate::check::Results;
@@ -9,7 +9,7 @@ impl Results {
     /// Derives an explanation of the failure from the history and the messages. An interrupted run gets an explanation
     /// only if its history proves an anomaly.
     ///
-    /// Also records which client, such as `c3`, sent the requests of each process in the history.
+    /// Also records the client name (such as `c3`) of each process in the history.
     #[doc(hidden)]
     pub fn explain(&mut self, history: &History, messages: Option<&MessageTable>) {
         // `uses_workload_findings` is false if the run was interrupted and the checker proved no anomaly.
@@ -26,7 +26,8 @@ impl Results {
     /// Derives an explanation for a deterministic run, and replays the run to test each suspected cause of the failure.
     /// Does nothing if the run was interrupted.
     ///
-    /// A later call to [`explain`](Results::explain) does not overwrite this explanation.
+    /// A later call to [`explain`](Results::explain) keeps this explanation, because `Explanation::of` reuses an
+    /// explanation that was tested by replay.
     #[doc(hidden)]
     pub fn explain_by_replay(
         &mut self,

@@ -1,7 +1,7 @@
 //! Traces how a value spread from node to node, based on the messages that carry it.
 //!
-//! A `MessageTable` lists a run's messages and endpoints (clients, nodes and services). This module identifies a
-//! message by its *row*, which is its index in the table. It likewise identifies an endpoint by its index.
+//! A `MessageTable` lists a run's messages and endpoints (clients, nodes and services). This module refers to both by
+//! their indices in the table. A message's index is called its *row*.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::phrases::list;
 use crate::trace::{EndpointRole, MessageTable, role};
 use crate::values::ValueFields;
 
-/// The maximum number of hops that are listed in a description.
+/// The maximum number of hops (deliveries of the value) that `Spread::describe` lists.
 const HOPS_MAX: usize = 6;
 
 /// The number of names that are kept when a long list of nodes is abbreviated.
@@ -24,7 +24,7 @@ pub struct Receipt {
     pub row: Option<usize>,
 }
 
-/// Records which nodes a value reached, and which of the messages that carried it were never delivered.
+/// The spread of one value: the nodes that it reached, and the messages that failed to deliver it.
 pub struct Spread<'a> {
     table: &'a MessageTable,
     /// The value's first arrival at each node or service, keyed by endpoint index.
@@ -34,8 +34,8 @@ pub struct Spread<'a> {
 }
 
 impl<'a> ValueFields<'a> {
-    /// Returns how `value` spread, or `None` if no client delivered it to a node. `value` must be one of the values
-    /// that were passed to the constructor, [`learn`](ValueFields::learn).
+    /// Traces `value` through the cluster. Returns `None` if no node received it from a client. `value` must be one of
+    /// the values that were passed to the constructor, [`learn`](ValueFields::learn).
     pub fn spread(&self, value: &str) -> Option<Spread<'a>> {
         Some(Spread::new(
             self.table,
@@ -69,8 +69,8 @@ impl<'a> Spread<'a> {
         }
     }
 
-    /// Returns the rows of the chain of messages that brought the value to `endpoint`. The chain starts at a node that
-    /// received the value from a client. Returns `None` if the value did not reach `endpoint`.
+    /// Returns the chain of messages that brought the value to `endpoint`, as a list of rows. The chain starts at a
+    /// node that received the value from a client. Returns `None` if the value did not reach `endpoint`.
     pub(crate) fn path_to(&self, endpoint: usize) -> Option<Vec<usize>> {
         let mut path = Vec::new();
         let mut current = endpoint;

@@ -1,8 +1,8 @@
-//! Annotates the picture of an anomaly with node states. Nodes report their own states during a run, and the picture
+//! Adds node states to the picture that illustrates an anomaly. Nodes report their own states during a run. The picture
 //! shows only the states that help to explain the anomaly.
 //!
-//! The picture is a timeline with one *lane* (row) per node. A *mark* is a shape in the picture, such as the bar of an
-//! operation.
+//! The picture is a timeline with one *lane* (row) per node. A *mark* is a shape in the picture, such as the bar that
+//! represents an operation. Each mark illustrates one *event*, which is a step in the anomaly's explanation.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,15 +15,16 @@ use crate::trace::{LEADER_ROLES, NodeState, StateLog};
 impl Explanation {
     /// Annotates the picture with the nodes' reported states. `states` must be sorted by time.
     ///
-    /// If a value is missing from a read of a set, the annotation shows whether the node that served the read had the
-    /// value. For a linearizability violation, the annotations show which node was the leader.
+    /// If a client read a set and a value was missing, the annotation shows whether the responding node had that value.
+    /// For a linearizability violation, the annotations show which node was the leader.
     pub fn with_states(self, states: &[NodeState]) -> Explanation {
         self.with_state_log(&StateLog::of(states))
     }
 
     pub(crate) fn with_state_log(mut self, states: &StateLog) -> Explanation {
         if let Picture::Timeline(timeline) = &mut self.picture {
-            // `clash` holds the indices of the two events that contradict each other.
+            // `value` is the element that is missing from a set, if any. `clash` holds the indices of two events that
+            // contradict each other: first the correct event, then the wrong event.
             match (timeline.value.clone(), timeline.clash) {
                 (Some(value), Some((_, wrong_event))) => {
                     annotate_set_membership(timeline, states, wrong_event, &value)
@@ -36,8 +37,8 @@ impl Explanation {
     }
 }
 
-/// Adds a label that shows whether a node's set contained `value` when an operation began on that node. `event` is the
-/// operation's index in the explanation's list of events.
+/// Labels the operation whose event index is `event`. The label shows whether the node's set contained `value` when the
+/// operation began.
 fn annotate_set_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
@@ -109,8 +110,8 @@ mod tests {
     use crate::explanation::tests::{LOST_VALUE_HISTORY, explain_run};
     use crate::workload::{Broadcast, LinKv};
 
-    /// Returns the state annotations in the picture, each prefixed with the name of its node. Each element of `states`
-    /// holds a time in microseconds, a node name, and a state in JSON.
+    /// Adds `states` to the explanation, and returns the resulting annotations, each prefixed with a node name. Each
+    /// element of `states` holds a time in microseconds, a node name, and a state in JSON.
     fn annotations(explanation: Explanation, states: &[(i64, &str, &str)]) -> Vec<String> {
         let states = states.iter().map(|&(at_us, node, state)| NodeState {
             at_us,

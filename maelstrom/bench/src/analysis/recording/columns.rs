@@ -1,5 +1,5 @@
 //! Serializes a run's messages and operations for the HTML reports. The format is columnar, with one array per
-//! attribute, which compresses well. Each column has a one-letter key.
+//! attribute, which compresses well. Each column has a short key, usually one letter.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
@@ -17,14 +17,15 @@ use crate::trace::MessageRow;
 /// The maximum length, in characters, of the text that shows an operation's value.
 const MAX_VALUE_CHARS: usize = 160;
 
-/// The higher length limit for operations that are evidence of an anomaly. Such an operation's value may be a long
-/// list, and users need to search that list for the element that matters.
+/// The limit that replaces `MAX_VALUE_CHARS` for operations that are evidence of an anomaly. Such an operation's value
+/// may be a long list, and users need to search that list for the element that matters.
 const MAX_EVIDENCE_CHARS: usize = 20_000;
 
 /// The messages as columns of numbers, which are computed lazily during serialization.
 pub struct MessageColumns<'a> {
     pub rows: &'a [MessageRow],
-    /// For each endpoint (client, node or service), its position in the display order.
+    /// The *display position* of each endpoint (client, node or service). Reports list the endpoints in the order of
+    /// these positions.
     pub positions: Vec<usize>,
     /// The history index of each operation's invocation. The operations are in the same order as in `OperationColumns`.
     pub invocations: Vec<usize>,
@@ -79,8 +80,8 @@ pub struct OperationColumns<'a> {
 /// Column `f` holds indices into that list.
 ///
 /// `client_position` returns the display position of an operation's client. `evidence_indices` holds the history
-/// indices of the operations that are evidence of an anomaly. The values of those operations get a much higher length
-/// limit.
+/// indices of the operations that are evidence of an anomaly. Long values are normally truncated, but the limit is much
+/// higher for those operations.
 pub fn operation_columns<'a>(
     workload: &'a str,
     history: &'a History,
@@ -131,7 +132,7 @@ impl Serialize for OperationColumns<'_> {
         columns.serialize_entry("i", &Column(delta_encode(indices)))?;
         columns.serialize_entry("t", &Column(delta_encode(times)))?;
         // Column `l` is the time from invocation to completion, in microseconds. Column `e` is the completion's history
-        // index minus the invocation's. Both columns hold -1 for an operation that never completed.
+        // index minus the invocation's history index. Both columns hold -1 for an operation that never completed.
         columns.serialize_entry("l", &completion_column(duration))?;
         columns.serialize_entry(
             "e",
@@ -181,8 +182,8 @@ fn outcome_code(completion: Option<&Operation>) -> u8 {
     }
 }
 
-/// Displays an operation's result and then its error, if any. If the operation did not succeed, its argument takes the
-/// place of the result.
+/// Displays the result of a successful operation, or the argument of any other operation. If the operation has an
+/// error, the error comes last.
 struct OperationSummary<'a> {
     workload: &'a str,
     invocation: &'a Operation,

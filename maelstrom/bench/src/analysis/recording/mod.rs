@@ -1,6 +1,6 @@
-//! Converts a run to a *recording*. A web page called the *player* uses the recording to replay the run. A recording
-//! consists of the message bodies and a JSON object. That object stores the messages and operations in columnar form,
-//! as arrays of numbers.
+//! Converts a run to a *recording*, which a web page (the *player*) shows as an animation. A recording has two parts:
+//! the message bodies, and a JSON object with everything else. That object stores the messages and operations in
+//! columnar form, as arrays of numbers.
 //!
 //! Eddy's reports embed the recording in compressed form. This project's interactive book computes the recording in the
 //! browser instead.
@@ -30,7 +30,7 @@ use columns::{MessageColumns, fate_names};
 pub use columns::{OperationColumns, operation_columns};
 pub use pack::base64;
 
-/// The maximum number of messages on the page. A browser opens a page of this size in about a second.
+/// The maximum number of messages in a recording. A browser opens a recording of this size in about a second.
 const MAX_MESSAGES: usize = 400_000;
 
 /// The maximum size of all message bodies together, in bytes before compression.
@@ -39,15 +39,15 @@ const MAX_BODIES_BYTES: usize = 40 << 20;
 /// The maximum size of one body, in bytes. In a run with very many messages, bodies are cut shorter than this.
 const MAX_BODY_BYTES: usize = 4000;
 
-/// The maximum number of node log lines on the page. For comparison, a flooding solution in Go logs about this many
-/// lines in an official broadcast test.
+/// The maximum number of log lines in a recording. For comparison, a Go program that broadcasts by flooding writes
+/// about this many lines in one of Fly.io's broadcast tests.
 const MAX_LOG_LINES: usize = 200_000;
 
 /// The maximum total size of the log lines, in bytes before compression.
 const MAX_LOG_BYTES: usize = 20 << 20;
 
-/// `value_fields` searches at most this many bytes of message bodies. The search must be fast, because the book repeats
-/// it after every user command.
+/// The function `value_fields` examines at most this many bytes of message bodies. The function must be fast, because
+/// the interactive book calls it after every user command.
 const MAX_SEARCHED_BYTES: usize = 512 << 10;
 
 /// A recorded run. If the run has too many messages, only the messages around its first anomaly are kept.
@@ -78,22 +78,23 @@ pub struct Columns<'a> {
     functions: Vec<&'a str>,
     faults: Vec<Json>,
     findings: Vec<Json>,
-    /// The nodes whose log files are stored next to the page.
+    /// The nodes whose log files are stored in the report, next to the player.
     logs: Vec<String>,
-    /// The message fields that carry set elements between nodes. Only the `broadcast` and `g-set` workloads have them.
+    /// In the `broadcast` and `g-set` workloads, the nodes replicate a set. These are the names of the message fields
+    /// that carry the set's elements. Empty for other workloads.
     #[serde(rename = "valueFields", skip_serializing_if = "BTreeSet::is_empty")]
     value_fields: BTreeSet<String>,
-    /// The number of messages that were omitted from the page.
+    /// The number of messages that were omitted from the recording.
     hidden: usize,
-    /// The end of the history, in microseconds.
+    /// The time at which the history ends, in microseconds.
     end: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
     states: Option<Vec<Box<RawValue>>>,
-    /// The nodes' log lines. Each entry is an array: the time, the ID of the first message sent after the line, the
-    /// node, and the text.
+    /// The nodes' log lines. Each entry is an array `[time, next_message, node, text]`. `next_message` is the ID of the
+    /// first message that was sent after the line was logged.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     lines: Vec<Json>,
-    /// Whether some log lines were omitted from the page.
+    /// Whether some log lines were omitted from the recording.
     #[serde(rename = "hasMoreLines", skip_serializing_if = "std::ops::Not::not")]
     has_more_lines: bool,
 }
@@ -139,8 +140,8 @@ impl<'a> Recording<'a> {
         for (position, &endpoint) in display_order.iter().enumerate() {
             positions[endpoint] = position;
         }
-        // An operation's client is the sender of its first message. Iterate in reverse, so that the first message is
-        // the one that remains in the map.
+        // An operation's client is the sender of its first message. Iterate in reverse, so that the first message
+        // overwrites the later ones in the map.
         let operation_and_sender =
             |row: &MessageRow| Some((row.operation?, positions[row.src] as i64));
         let clients: foldhash::HashMap<usize, i64> =
@@ -207,8 +208,8 @@ impl<'a> Recording<'a> {
         ]
     }
 
-    /// Adds the nodes' log lines. Skips the lines that precede the page's first message, and stops at the size limits.
-    /// `nodes_with_files` names the nodes whose log files are stored next to the page.
+    /// Adds the nodes' log lines. Skips the lines that precede the recording's first message, and stops at the size
+    /// limits. `nodes_with_files` names the nodes whose log files are stored in the report, next to the player.
     pub fn with_log(mut self, log: &Log, nodes_with_files: Vec<String>) -> Recording<'a> {
         self.columns.logs = nodes_with_files;
         let first_message_id = self.columns.messages.rows.first().map_or(0, |row| row.id);
@@ -228,8 +229,8 @@ impl<'a> Recording<'a> {
         self
     }
 
-    /// Adds the nodes' reports of their own state. Each report has the format of a line in `states.jsonl`. The total
-    /// size of the reports is limited to `MAX_BODIES_BYTES`.
+    /// Adds the nodes' reports of their own state. Each report has the format of a line in `states.jsonl`. Stops when
+    /// the total size of the reports reaches `MAX_BODIES_BYTES`.
     pub fn with_states(mut self, states: &StateLog) -> Recording<'a> {
         let mut bytes = 0;
         let is_within_limit = |report: &&StateReport| {
@@ -253,7 +254,7 @@ impl<'a> Recording<'a> {
     }
 }
 
-/// Returns the names of the message fields that carry set elements between nodes.
+/// Returns the names of the message fields in which nodes send each other elements of the replicated set.
 fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
     if !["broadcast", "g-set"].contains(&workload) {
         return BTreeSet::new();
@@ -265,8 +266,8 @@ fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
     };
     let row_count = table.rows.iter().take_while(is_within_limit).count();
     ValueFields::for_set_workload(table, row_count).map_or_else(BTreeSet::new, |mut fields| {
-        // A *sighting* is a read that returns an element that was added on another node. Some message must have
-        // delivered that element. Keep only the fields that account for such deliveries.
+        // A *sighting* occurs when an element is added on one node and then read on another. Some message must have
+        // carried the element there. Keep only the fields that explain the sightings.
         fields.retain_confirmed_fields(&fields.sightings(row_count));
         fields.field_names()
     })
@@ -297,19 +298,19 @@ pub fn fault_to_json(fault: &FaultInterval) -> Json {
     })
 }
 
-/// Returns an anomaly as JSON for the page, without the events that led to it.
+/// Returns an anomaly as JSON for the player. The caller may fill in `events`, the events that led to the anomaly.
 fn finding_json(finding: &Finding) -> Json {
     json!({ "anomaly": finding.anomaly, "text": finding.text, "operations": finding.operations, "events": [] })
 }
 
-/// Returns an explanation's event as JSON for the page.
+/// Returns one of the events that led to an anomaly, as JSON for the player.
 fn event_json(event: &Event) -> Json {
     let (name, number) = event.record.kind_and_id();
     json!({ "time": event.at.as_micros() as i64, "text": event.text, (name): number })
 }
 
-/// Returns a fault as JSON for the page. For a partition, the JSON also maps each node to the senders that it cannot
-/// hear.
+/// Returns a fault as JSON for the player. For a partition, the JSON also says which links are blocked, as a map from
+/// receiver to senders.
 fn fault_json_with_blocked_links(fault: &FaultInterval) -> Json {
     let mut fields = fault_to_json(fault);
     if !fault.blocked.is_empty() {

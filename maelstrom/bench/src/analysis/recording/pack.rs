@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::Serialize;
 
-/// Compresses the output of `write` with gzip, and encodes the result as base64.
+/// Calls `write` to produce the data, compresses the data with gzip, and encodes the result as base64.
 fn compress_and_encode(
     write: impl FnOnce(&mut BufWriter<GzEncoder<Vec<u8>>>) -> io::Result<()>,
 ) -> String {

@@ -1,8 +1,8 @@
 //! Recommends how to improve a solution, based on the messages that it sent during a run.
 //!
 //! A workload's *lesson* is a tutorial that improves a solution in named *steps*, such as `star` or `batches`. This
-//! module usually recommends the step that reduces the run's largest *cost*. A cost is the number of messages that
-//! serve one purpose, such as acknowledging other messages.
+//! module usually recommends the step that reduces the run's largest *cost*. A cost is the number of messages in one
+//! category, such as acknowledgements or duplicates. A *value* is a number that a client asked the nodes to broadcast.
 
 use serde::Serialize;
 
@@ -12,7 +12,7 @@ use super::{Path, Traffic, ValueStats};
 /// lesson, all costs are below this threshold. Every earlier step has a cost above it.
 const REPORTED_SHARE_MIN: f64 = 0.25;
 
-/// Messages count as batched if they carry at least this many values on average.
+/// The nodes are considered to use batching if the average message carries at least this many values.
 const VALUES_PER_BATCH_MIN: f64 = 2.0;
 
 /// The minimum rate at which batching pays off, in values per second. At a lower rate, a node would collect fewer than
@@ -23,7 +23,7 @@ const BATCHABLE_RATE_MIN: f64 = 10.0;
 /// wait counts as deliberate if it takes at least this fraction of the value's total travel time.
 const DELIBERATE_WAIT_SHARE_MIN: f64 = 0.1;
 
-/// The number of hops in the longest path through a star topology, in which all nodes connect to one hub.
+/// The maximum number of hops between two nodes in a star topology. In a star, all nodes connect to one hub.
 const STAR_HOPS: usize = 2;
 
 /// A recommended step of a lesson, and the reason for recommending it.
@@ -64,19 +64,19 @@ fn format_percent(share: f64) -> String {
     format!("{:.0}%", 100.0 * share)
 }
 
-/// Returns advice about the most important problem of a broadcast run. From most to least important, the problems are
-/// lost values, a poor topology, other wasted messages, and other avoidable latency.
+/// Returns advice about the most important problem of a broadcast run. Lost values matter most. Next come a poor
+/// topology, then wasted messages, and finally avoidable latency.
 fn broadcast_advice(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
     if traffic.dropped > 0 {
         // Nodes react to dropped messages by retrying, probing their peers and rerouting. That traffic distorts the
-        // costs, so look only for lost values. Give no advice if the nodes lose values despite retrying, because no
-        // step of the lesson addresses such a bug.
+        // costs, so look only for values that failed to reach every node (`stats.incomplete`). The lesson's only remedy
+        // for those is to retry, so give no advice if the nodes already retry.
         let stats = traffic.values.as_ref()?;
         return (stats.incomplete > 0 && !stats.has_retries)
             .then(|| lost_value_advice(traffic, stats));
     }
     let Some(stats) = &traffic.values else {
-        // There are no statistics on the values, so the replies are the only known cost.
+        // Without statistics on the values, the only cost that can be measured is the number of replies.
         return piggyback_advice(traffic.share(traffic.replies));
     };
     let slowest_path = stats.slowest.as_ref();
@@ -103,7 +103,7 @@ fn lost_value_advice(traffic: &Traffic, stats: &ValueStats) -> Advice {
     )
 }
 
-/// Recommends a star topology if the value on `path` would reach the latency limit even without waiting at any node.
+/// Recommends a star topology if the network delays along `path` alone add up to the latency limit or more.
 fn long_path_advice(path: &Path, limit_ms: f64) -> Option<Advice> {
     (path.hops.len() > STAR_HOPS && path.network_ms() >= limit_ms).then(|| {
         let finding = format!(
@@ -155,14 +155,14 @@ fn largest_cost_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> 
         "Send a batch only when a value is waiting for that neighbor.",
     );
     let is_busy = stats.per_second >= BATCHABLE_RATE_MIN;
-    // Each candidate pairs a cost with the advice that reduces it. Messages without values are a candidate only in a
-    // busy run. If clients add few values, heartbeats make up much of the traffic even in a good design.
+    // Each candidate pairs a cost with the advice that reduces it. Empty messages count only in a busy run. In a quiet
+    // run, even a good design sends many empty messages as heartbeats.
     let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty_message_advice)));
     let is_batched = stats.per_message() >= VALUES_PER_BATCH_MIN;
     if is_batched && traffic.share(traffic.needless_retries) < REPORTED_SHARE_MIN / 2.0 {
-        // The nodes send batches and rarely retry needlessly, so they probably gossip periodically. They then have no
-        // retry timeout to tune. Count only the batches that consist entirely of resent values, because any other batch
-        // would have been sent anyway.
+        // The nodes send batches and rarely retry needlessly, so they probably gossip periodically. Such nodes have no
+        // retry timeout, so `resend_advice` does not apply. A batch is wasted only if all of its values are resent,
+        // because a batch with a new value is needed anyway.
         let finding = describe_cost(
             costs.fully_resent,
             "batches whose values the same sender has all delivered before",
@@ -252,7 +252,8 @@ fn batching_advice(stats: &ValueStats) -> Advice {
     Advice::new("batches", finding, &remedy)
 }
 
-/// Recommends piggybacking if `share`, the fraction of messages that are only acknowledgements, is large enough.
+/// Recommends piggybacking acknowledgements on other messages, if `share` is large enough. `share` is the fraction of
+/// messages that carry nothing but an acknowledgement.
 fn piggyback_advice(share: f64) -> Option<Advice> {
     (share >= REPORTED_SHARE_MIN).then(|| {
         Advice::new(

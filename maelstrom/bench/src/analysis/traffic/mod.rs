@@ -30,7 +30,8 @@ pub struct Traffic {
     pub messages: usize,
     /// The total size of the message bodies, in bytes.
     pub bytes: usize,
-    /// The number of bodies that were too long to read in full. `bytes` counts only the part that was read.
+    /// The number of bodies that were truncated because of their length. For such a body, `bytes` counts only the part
+    /// that was kept.
     pub truncated: usize,
     /// The message counts by type, most frequent first.
     pub types: Vec<TypeCount>,
@@ -40,8 +41,8 @@ pub struct Traffic {
     pub errors: usize,
     /// The number of retries. A retry is a message that repeats an unanswered request.
     pub retries: usize,
-    /// The number of unnecessary retries. A retry is unnecessary if the network dropped neither the previous attempt
-    /// nor the reply to that attempt.
+    /// The number of unnecessary retries. A retry is necessary only if the network dropped the previous attempt or its
+    /// reply.
     pub needless_retries: usize,
     /// The number of messages that the network dropped.
     pub dropped: usize,
@@ -49,10 +50,11 @@ pub struct Traffic {
     pub with_services: usize,
     /// The node that sent and received the most messages.
     pub busiest: Option<NodeCount>,
-    /// Statistics on how values propagated between nodes. Only set workloads (`broadcast` and `g-set`) have these
-    /// statistics.
+    /// Statistics on how values propagated between nodes. These statistics exist only for the `broadcast` and `g-set`
+    /// workloads.
     pub values: Option<ValueStats>,
-    /// If this is a set workload but the values could not be traced through the messages, this field gives the reason.
+    /// If the values of a `broadcast` or `g-set` run could not be traced through the messages, this field gives the
+    /// reason.
     pub untraceable: Option<Untraceable>,
 }
 
@@ -153,8 +155,8 @@ fn body_fields(table: &MessageTable, row: &MessageRow) -> Map<String, Json> {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }
 
-/// Returns whether the network dropped a message. A message that was still in flight at the end of the run has no
-/// `fate`, and does not count as dropped.
+/// Returns whether the network dropped a message. A message that was still in flight at the end of the run does not
+/// count as dropped. The `fate` of such a message is `None`.
 fn is_dropped(row: &MessageRow) -> bool {
     row.received_us.is_none() && row.fate.is_some()
 }
@@ -240,6 +242,7 @@ fn busiest_node(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCo
 
 /// Returns the endpoint indices of the nodes, sorted by node name.
 fn node_endpoints(table: &MessageTable) -> Vec<usize> {
+    // `order` returns all endpoints, grouped by role and sorted by name.
     let mut nodes = table.order();
     nodes.retain(|&endpoint| role(&table.endpoints[endpoint]) == EndpointRole::Node);
     nodes

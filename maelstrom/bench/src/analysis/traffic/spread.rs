@@ -12,7 +12,7 @@ use crate::trace::{MessageRow, MessageTable};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Untraceable {
-    /// Some messages are too long to read in full.
+    /// Some messages were so long that they were truncated when they were recorded.
     LongMessages,
     /// The messages do not contain the values as plain integers.
     NotInMessages,
@@ -33,17 +33,17 @@ pub struct ValueStats {
     pub carriers: usize,
     /// The number of times that a value arrived at a node.
     pub deliveries: usize,
-    /// The number of deliveries in which the receiver already had the value from a different source.
+    /// The number of deliveries of a value that the receiver already had from a different source.
     pub duplicates: usize,
-    /// The number of deliveries in which the sender had already delivered the same value to the same receiver.
+    /// The number of deliveries that repeated an earlier delivery, with the same sender, receiver and value.
     pub resent: usize,
     /// The number of links over which values arrived. Each direction between two nodes is a link.
     pub links: usize,
     /// The number of links in a spanning tree of the cluster. Each edge of the tree counts as two links.
     pub tree_links: usize,
-    /// The path along which a value took the longest to reach a node.
+    /// The slowest path that any value took to reach a node.
     pub slowest: Option<Path>,
-    /// Whether any node resent a value over the same link after the network had dropped it.
+    /// Whether the network dropped a value on some link, and the sender later resent the value on that link.
     #[serde(skip)]
     pub(super) has_retries: bool,
     /// The breakdown of the messages by purpose.
@@ -53,16 +53,16 @@ pub struct ValueStats {
 
 /// The number of delivered messages in each category.
 ///
-/// Each value in a message is classified separately, so a message with `n` values adds `1 / n` to the category of each
-/// value. A value is *useful* if it is new to the receiver, and *wasted* otherwise.
+/// Each value in a message is classified separately. If a message has `n` values, each value counts as `1 / n` of a
+/// message. A message is *useful* if its values are new to the receiver, and *wasted* otherwise.
 ///
-/// An *empty reply* is a reply that carries no value. An empty reply to a wasted message is added to the category of
-/// that message. Empty replies to useful messages are counted in `acknowledgements` instead.
+/// An *empty reply* is a reply that carries no value. Empty replies to useful messages are counted in
+/// `acknowledgements`. An empty reply to a wasted message is counted in the same category as that message.
 #[derive(Debug, Default)]
 pub(super) struct Costs {
     /// Messages with values that were new to the receiver.
     pub useful: f64,
-    /// All empty replies, regardless of their category.
+    /// The total number of empty replies. Each of them is also counted in another field.
     pub empty_replies: f64,
     /// The empty replies to useful messages.
     pub acknowledgements: f64,
@@ -76,8 +76,8 @@ pub(super) struct Costs {
     pub fully_resent: f64,
     /// Messages that carry no value and are not replies, plus the empty replies to them.
     pub empty: f64,
-    /// Messages that carried values over a redundant link. The busiest links are assumed to form a spanning tree, and
-    /// all other links are redundant.
+    /// Messages that carried values over a *redundant* link. If a spanning tree has `k` links, all but the `k` busiest
+    /// links count as redundant.
     pub on_redundant_links: f64,
 }
 
@@ -183,7 +183,7 @@ impl ValueStats {
         Ok(Some(stats))
     }
 
-    /// Classifies the messages in arrival order, and adds each node's first receipt of a value to `receipts`.
+    /// Classifies the messages in arrival order. Also adds an entry to `receipts` whenever a node receives a new value.
     fn classify_deliveries<'a>(
         messages: &[Message<'a>],
         values_by_message: &[Vec<i64>],
@@ -255,8 +255,8 @@ impl ValueStats {
 }
 
 impl Costs {
-    /// Adds the empty replies to the categories, assuming that all categories are equally likely to get a reply. An
-    /// exact attribution is not possible, because many replies do not identify their request.
+    /// Distributes the empty replies among the categories, in proportion to each category's size. This is an estimate,
+    /// because many replies do not identify their request.
     fn distribute_replies(&mut self, replies: f64) {
         let requests = self.useful + self.duplicates + self.resent + self.empty;
         let per_request = replies / requests.max(1.0);
@@ -275,7 +275,7 @@ impl Costs {
     }
 }
 
-/// Returns whether any node resent a value over the same link after the network had dropped it.
+/// Returns whether the network dropped a value on some link, and the sender later resent the value on that link.
 fn has_retries(messages: &[Message<'_>], values_by_message: &[Vec<i64>]) -> bool {
     let mut dropped_deliveries = HashSet::default();
     messages
@@ -291,8 +291,8 @@ fn has_retries(messages: &[Message<'_>], values_by_message: &[Vec<i64>]) -> bool
         })
 }
 
-/// Traces a value back from a node to its origin. Returns `None` if the path has a gap: a node forwarded the value, but
-/// no recorded message had delivered the value to that node.
+/// Traces `value` backward, from `node` to the node that received the value from a client. Returns `None` if the path
+/// has a gap: some node forwarded the value, but no recorded message had delivered the value to that node.
 fn trace_path(
     table: &MessageTable,
     receipts: &Receipts<'_>,

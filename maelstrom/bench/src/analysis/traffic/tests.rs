@@ -6,7 +6,7 @@
 //! - `retry`: retry a message until it is acknowledged.
 //! - `star`: use a star topology.
 //! - `batches`: send several values in one message.
-//! - `rounds`: piggyback acknowledgments on other messages.
+//! - `rounds`: piggyback acknowledgments on the next round of messages.
 //! - `timed`: time the batches so that a value waits at only one node.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -113,7 +113,8 @@ const LINE_TOPOLOGY: [(usize, usize); 3] = [(0, 1), (1, 2), (2, 3)];
 fn mesh_flooding_gets_star_advice() {
     let mesh = [(0, 1), (0, 2), (0, 3), (1, 2), (1, 3), (2, 3)];
     let traffic = simulate_flooding(&mesh, gossip_body).traffic("broadcast");
-    // Each of the 40 values is delivered 9 times, and 6 of those deliveries are duplicates. Each delivery gets a reply.
+    // For each of the 40 values, n0 sends 3 messages, and each receiver forwards the value to the 2 other receivers.
+    // That makes 9 deliveries per value, of which 6 are duplicates. Each delivery gets a reply.
     assert_eq!((traffic.messages, traffic.replies), (720, 360));
     let stats = traffic.values.as_ref().unwrap();
     assert_eq!(
@@ -199,7 +200,8 @@ fn batching_gets_rounds_advice_with_acks_and_timed_advice_without() {
     );
 }
 
-/// Every batch starts at value 0, so it repeats all earlier values. These repeats must not be mistaken for retries.
+/// Every batch starts at value 0, and therefore repeats all earlier values. These repeats must not be mistaken for
+/// retries.
 #[test]
 fn full_state_gossip_gets_no_retry_advice() {
     assert_eq!(
@@ -212,9 +214,11 @@ fn full_state_gossip_gets_no_retry_advice() {
     );
 }
 
-/// Simulates rounds of batches. In each round, each of five nodes gets two values from a client.
-/// `batches_of(node, first_value)` returns the `(receiver, batch)` pairs that `node` sends in the round that starts
-/// with `first_value`.
+/// Simulates five nodes that exchange batches in rounds. In each round, a client sends ten consecutive values, two to
+/// each node.
+///
+/// `batches_of` takes a node and the first value of a round. It returns the `(receiver, batch)` pairs that the node
+/// sends in that round.
 fn simulate_rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Traffic {
     let mut log = LogBuilder::default();
     let name = |node: i64| format!("n{node}");
@@ -269,7 +273,7 @@ fn star_topology_with_duplicates_gets_rounds_advice() {
         }
     });
     let stats = traffic.values.as_ref().unwrap();
-    // There is at least one duplicate for every two useful deliveries.
+    // Duplicates are common in this run: there is at least one for every two useful deliveries.
     assert!(2 * stats.duplicates >= stats.deliveries - stats.duplicates);
     let advice = advise(&traffic, "broadcast", None).unwrap();
     assert_eq!(advice.step, "rounds");
@@ -325,6 +329,8 @@ fn repeated_request_is_a_retry_only_before_its_reply() {
     );
 }
 
+/// A node sends many requests to Maelstrom's `lin-kv` service. For `kafka`, the advice is to give each log a leader
+/// (the step `leader`). For `g-counter`, it is to serve reads from memory (the step `memory`).
 #[test]
 fn advice_on_service_load_depends_on_the_workload() {
     let mut log = LogBuilder::default();

@@ -1,7 +1,7 @@
 //! Finds the values that clients added to a set, and the messages that carry those values.
 //!
 //! A *sighting* occurs when a node returns a value in a read, although no client sent that value to the node. The node
-//! must then have learned the value from another server. A sighting is *explained* if a recorded message had delivered
+//! must then have learned the value from another node. A sighting is *explained* if a recorded message had delivered
 //! the value to the node.
 
 use std::collections::BTreeMap;
@@ -13,8 +13,8 @@ use super::spread::Untraceable;
 use crate::trace::MessageTable;
 use crate::values::{Sightings, ValueFields};
 
-/// The minimum fraction of sightings that must be explained. If fewer are explained, the nodes must also be sending
-/// values in a form that cannot be traced, such as ranges.
+/// The minimum fraction of sightings that must be explained. A lower fraction indicates that the nodes also send values
+/// in a form that this module cannot recognize, such as ranges.
 const EXPLAINED_FRACTION_MIN: f64 = 0.99;
 
 /// Where and when a value entered the cluster: the node that received the value from a client, and the time of arrival.
@@ -35,7 +35,7 @@ pub(super) struct TracedValues {
 }
 
 impl TracedValues {
-    /// Finds the values in each message between servers. Returns `Ok(None)` if the clients added no values.
+    /// Finds the values in each message between nodes. Returns `Ok(None)` if the clients added no values.
     pub fn from_messages(
         table: &MessageTable,
         messages: &[Message<'_>],
@@ -54,7 +54,8 @@ impl TracedValues {
             return Ok(None);
         }
         let sightings = fields.sightings(table.rows.len());
-        // Keep only the message fields that really carry values, according to the sightings.
+        // Some fields, such as counters, match the added values only by coincidence. Keep only the fields that are
+        // needed to explain the sightings.
         fields.retain_confirmed_fields(&sightings);
         let values_in_message = |message: &Message<'_>| {
             let mut values: Vec<i64> = fields
@@ -83,8 +84,8 @@ impl TracedValues {
 
     fn are_sightings_explained(&self, messages: &[Message<'_>]) -> bool {
         let mut unexplained = self.sightings.clone();
-        // Ignore the value 0. Go's `omitempty` leaves it out of a message, but the receiver still decodes the missing
-        // field as 0.
+        // Ignore the value 0. A node written in Go can send 0 without it appearing in the message: `omitempty` drops
+        // the field, and the receiver decodes the missing field as 0.
         unexplained.retain(|&(_, value), _| value != 0);
         for (Message { row, .. }, values) in messages.iter().zip(&self.values_by_message) {
             for &value in values {

@@ -1,10 +1,10 @@
 //! Lists the *candidates* in a message. A candidate is a value that might have come from a client. If the workload
-//! stores a set, every number or string is a candidate. If it stores keys and values, every possible key-value pair is
-//! a candidate.
+//! stores a set, every number or string is a candidate. If the workload stores keys and values, every possible
+//! key-value pair is a candidate.
 //!
-//! Each candidate is encoded as text, and comes with a *path* that locates it in the message. In a path, `.name` is a
-//! field of an object, `[]` is any element of a list, and `{}` is any key of an object. A `Field` is a message type
-//! together with a path.
+//! Each candidate is encoded as text, and comes with a *path* that locates it in the message. In a path, `.name`
+//! selects a field of an object, and `[]` selects any element of a list. `{}` means that the candidate comes from an
+//! object's key. A `Field` is a message type together with a path.
 
 use serde_json::Value as Json;
 
@@ -14,13 +14,13 @@ use super::{Field, ValueFields, ValueKind};
 /// The maximum length of a list that is treated as a tuple. An example of a tuple is the write `["w", 3, 7]`.
 const MAX_TUPLE_LEN: usize = 5;
 
-/// A callback that takes a candidate's path and its text. Both are borrowed to avoid allocations, because the messages
-/// of one run can hold millions of values.
+/// A callback that takes a candidate's path and its text. Both strings are borrowed to avoid allocations, because the
+/// messages of one run can hold millions of values.
 type Visitor<'a> = &'a mut dyn FnMut(&str, &str);
 
 impl ValueFields<'_> {
-    /// Returns the field and the text of each candidate that `is_wanted` accepts. `row` is the message's index in the
-    /// table.
+    /// Returns the `Field` and the text of each candidate in a message, keeping only those that `is_wanted` accepts.
+    /// `row` is the message's index in `self.table`.
     pub(super) fn candidate_values(
         &self,
         row: usize,
@@ -48,15 +48,15 @@ impl ValueFields<'_> {
                     if is_set_workload {
                         visit(&format!("{path}{{}}"), name);
                     }
-                    // Some objects are maps whose keys are clients' values or node names. Replace such a key with `*`
-                    // in the path, so that all entries of the map share one path.
+                    // Some objects serve as maps, where each key is a node name or a value from a client. Replace such
+                    // a key with `*` in the path, so that all entries of the map share one path.
                     let is_map_key = self.client_values.contains_key(name)
                         || self.table.endpoints.contains(name);
                     let segment = if is_map_key { "*" } else { name };
                     self.visit_candidates(value, &format!("{path}.{segment}"), visit);
                 }
             }
-            // Treat a short list within a list as a tuple. Each position in the tuple is a separate field.
+            // Treat a short list within a list as a tuple. Each position in the tuple gets its own path.
             Json::Array(items)
                 if is_set_workload && path.ends_with("[]") && items.len() <= MAX_TUPLE_LEN =>
             {
@@ -81,7 +81,7 @@ impl ValueFields<'_> {
 }
 
 /// Calls `visit` for every possible key-value pair among the direct children of `json`. Any child can be the pair's
-/// value. The key is either a sibling of that child, or the child's field name.
+/// value. The pair's key is either the child's field name or the content of a sibling.
 fn visit_key_value_pairs(json: &Json, path: &str, visit: Visitor<'_>) {
     let children: Vec<(String, &Json)> = match json {
         Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),

@@ -3,14 +3,14 @@
 //!
 //! The same number may be a client value in one field, and a counter or a duration in another field. This module
 //! therefore tests each field against the recorded messages. A node can send a client value only after it has received
-//! that value, from the client or from another node. A field is **trusted** if its contents always obey this rule.
-//! Otherwise the field is **refuted**.
+//! that value, from the client or from another node. A field is **trusted** if it holds only client values and always
+//! obeys this rule. Otherwise the field is **refuted**.
 //!
-//! Explanations use all trusted fields, because they must not overlook a message. `eddy traffic` must not count false
-//! positives, so it applies the stricter test in module [`reads`].
+//! An explanation of a failure must not overlook a message, so it uses all trusted fields. `eddy traffic` must not
+//! count false positives, so it applies the stricter test in module [`reads`].
 //!
-//! To **trace** a value is to record all of its occurrences in the messages between servers. The caller chooses the
-//! values to trace, and this module traces a few more in order to test the fields.
+//! To **trace** a value is to record all of its occurrences in the messages between servers (nodes). The caller chooses
+//! the values to trace, and this module traces a few more in order to test the fields.
 //!
 //! All messages of a run are in a `MessageTable`. A **row** is the index of a message in that table.
 
@@ -28,11 +28,11 @@ pub use encoding::{element, entry};
 pub(super) use reads::{Sightings, is_reply};
 use requests::{Origins, client_values};
 
-/// The maximum number of messages of each type that are sampled to see what their fields contain.
+/// The maximum number of messages to sample from each message type. The sample shows what the fields contain.
 const SAMPLED_MESSAGES: usize = 40;
 
-/// The number of client values to trace in addition to the caller's values. The extra values can reveal fields in which
-/// the caller's values never occur.
+/// The number of client values to trace in addition to the caller's values. The extra values can reveal fields that the
+/// caller's values alone would miss.
 const EXTRA_TRACED_VALUES: usize = 6;
 
 /// The number of elements that `for_set_workload` samples and traces. If a field carries 5% of all elements, a sample
@@ -53,7 +53,8 @@ pub enum ValueKind {
 }
 
 /// A field of a message type. The pair holds the index of the message type and the field's path, such as `.seen[]`. In
-/// a path, `[]` stands for any element of a list, and `{}` for any key of an object.
+/// a path, `[]` stands for any element of a list, and `{}` for any key of an object. `.*` stands for the value under a
+/// variable key, such as a node name.
 type Field = (usize, String);
 
 /// Maps each value to its occurrences, in send order. An occurrence is a row and a field.
@@ -69,7 +70,7 @@ pub struct ValueFields<'a> {
     /// The values for which all occurrences have been recorded.
     traced_values: BTreeSet<String>,
     trusted_fields: BTreeSet<Field>,
-    /// Whether the servers never sent each other a message.
+    /// True if no server sent a message to another server.
     has_no_server_messages: bool,
 }
 
@@ -137,8 +138,9 @@ impl<'a> ValueFields<'a> {
         Some(fields)
     }
 
-    /// Returns whether finding no occurrence of a value proves that the servers never sent the value. That is the case
-    /// if at least one field is trusted, or if the servers exchanged no messages at all.
+    /// Returns whether the search is conclusive: if it finds no occurrence of a value, then the servers never sent that
+    /// value. The search is conclusive if at least one field is trusted, or if the servers exchanged no messages at
+    /// all.
     pub fn can_prove_absence(&self) -> bool {
         !self.trusted_fields.is_empty() || self.has_no_server_messages
     }
@@ -177,8 +179,8 @@ impl<'a> ValueFields<'a> {
             let mut segments = path
                 .rsplit('.')
                 .map(|segment| segment.trim_end_matches("[]"));
-            // A numeric segment is a position in a tuple, not a name. The segment `*` stands for a map key, which may
-            // be the name of any node.
+            // A numeric segment is a position in a tuple, not a name. The segment `*` stands for a variable key, so add
+            // the names of all nodes in its place.
             match segments.find(|segment| segment.parse::<usize>().is_err()) {
                 Some("*") => names.extend(self.table.endpoints.iter().cloned()),
                 name => names.extend(name.map(str::to_owned)),
@@ -205,7 +207,7 @@ impl<'a> ValueFields<'a> {
         trusted.map(|(row, field)| (*row, field))
     }
 
-    /// Returns the rows and fields in which each of `texts` occurs.
+    /// Returns the rows and fields in which each value in `texts` occurs.
     fn find_occurrences(&self, server_rows: &[usize], texts: &BTreeSet<String>) -> Occurrences {
         let wanted_texts: foldhash::HashSet<&str> = texts.iter().map(String::as_str).collect();
         let mut occurrences = Occurrences::new();
@@ -224,8 +226,8 @@ impl<'a> ValueFields<'a> {
         occurrences
     }
 
-    /// Inspects `fields` in a sample of the messages. Returns the probes (some of the values found) and the refuted
-    /// fields. Here, a field is refuted if it holds a value that no client sent.
+    /// Inspects `fields` in a sample of the messages. Returns the probes and the refuted fields. The probes are client
+    /// values that occur in the sample. This method refutes a field if it holds a value that no client sent.
     fn sample_fields(
         &self,
         server_rows: &[usize],
@@ -255,8 +257,8 @@ impl<'a> ValueFields<'a> {
         (probes, refuted_fields)
     }
 
-    /// Looks for a field that must be removed from `trusted_fields`. Here, a field is refuted if a node used it to send
-    /// a value that the node had not yet received.
+    /// Looks for a field that must be removed from `trusted_fields`. This method refutes a field if a node sent a value
+    /// in that field before the node had received the value.
     fn find_refuted_field(&self) -> Option<Field> {
         let rows = &self.table.rows;
         for text in self.occurrences.keys() {
@@ -291,9 +293,9 @@ mod tests {
 
     /// The operations that correspond to `REQUESTS`.
     const OPERATIONS: &str = "0 invoke add 7\n1 invoke add 8";
-    /// Client `c5` sends 7 to `n0` at 1 ms, and client `c6` sends 8 to `n1` at 3 ms. In this log format, a long line
-    /// records that a message was sent, and a `[time, message ID]` line records its delivery. Times are in
-    /// microseconds.
+    /// Client `c5` sends 7 to `n0` at 1 ms, and client `c6` sends 8 to `n1` at 3 ms. Each message has two lines in this
+    /// log. The first line records that the message was sent. The second, `[time, message ID]`, records its delivery.
+    /// Times are in microseconds.
     const REQUESTS: [&str; 4] = [
         r#"[1000,0,"c5","n0",0,{"type":"add","element":7,"msg_id":1}]"#,
         "[1000,0]",
@@ -342,6 +344,7 @@ mod tests {
         let wanted = entry(&3.into(), &7.into()).unwrap();
         let (paths, rows) = trusted_paths_and_rows(operations, &log, ValueKind::Entries, &wanted);
         assert_eq!(rows, [2, 3]);
+        // If a key and its value are sibling fields, the path names both fields, as in `.key.value`.
         assert_eq!(paths, [".entry.key.value", ".all{}"]);
     }
 

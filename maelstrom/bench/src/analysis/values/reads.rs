@@ -1,11 +1,12 @@
 //! Uses the clients' reads to confirm which message fields carry the values of a replicated set.
 //!
-//! A field that holds a counter can look as if it carries set values, because every count may happen to equal a value
-//! that a client added. Reads tell the two kinds of field apart.
+//! A field that holds a counter can look as if it carries the set's values, because clients may have added the same
+//! numbers to the set. The results of reads distinguish the two kinds of field.
 //!
 //! If a read on one node returns a value that was added on another node, some message must have delivered that value.
-//! Such a read is called a **sighting**. A field *accounts for* a sighting if it delivered the value to the node before
-//! the read. A field is *confirmed* if it is needed to account for the sightings.
+//! Such a read is called a **sighting**. A field *accounts for* a sighting if it delivered the value to the reading
+//! node before the read. This module picks a small set of fields that together account for the sightings. These fields
+//! are *confirmed*.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,8 +17,8 @@ use super::encoding::scalar_text;
 use super::{Field, ValueFields};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-/// Maps each value to the nodes on which it was sighted. Each node's endpoint index maps to the time of the first
-/// sighting, in microseconds.
+/// The time of the first sighting in microseconds, by value and then by node. A node is identified by its index in
+/// `MessageTable::endpoints`.
 pub(in crate::analysis) type Sightings = BTreeMap<String, BTreeMap<usize, i64>>;
 
 /// Returns whether a message is a reply.
@@ -48,6 +49,7 @@ impl ValueFields<'_> {
                 .or(body.get("value"))
                 .and_then(Json::as_array);
             for value in read_values.into_iter().flatten().filter_map(scalar_text) {
+                // `origins` returns the nodes that received the value directly from a client.
                 if self
                     .origins(&value)
                     .is_some_and(|nodes| !nodes.contains_key(&row.src))
@@ -63,15 +65,17 @@ impl ValueFields<'_> {
         sightings
     }
 
-    /// Keeps only the fields that the sightings confirm. Keeps all fields if there are no sightings.
+    /// Narrows the candidate fields in `self.trusted_fields` to the confirmed fields. Does nothing if there are no
+    /// sightings.
     pub(in crate::analysis) fn retain_confirmed_fields(&mut self, sightings: &Sightings) {
         if sightings.is_empty() {
             return;
         }
-        // Maps each field to the sightings that it accounts for. A sighting is identified by its value and node, and
-        // maps to the arrival time of the first message that delivered the value.
+        // The sightings that each field accounts for. In the inner map, the key is a sighting's value and node. The
+        // number is the arrival time of the first message that delivered the value.
         let mut sightings_by_field: BTreeMap<&Field, BTreeMap<(&str, usize), i64>> =
             BTreeMap::new();
+        // For each field inside a list or an object, the values that the field has carried.
         let mut listed_values_by_field: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
         for value in &self.traced_values {
             for (row, field) in self.trusted_occurrences(value) {
@@ -98,10 +102,10 @@ impl ValueFields<'_> {
                 }
             }
         }
-        // Some nodes periodically resend the values that they know (anti-entropy). These messages deliver a new value
-        // only after a message loss, so their field may account for no sighting. Confirm such a field anyway if it
-        // eventually carries most of the values. A list of counters does not meet that condition. Replies were skipped
-        // above, because they list values only to acknowledge them.
+        // Some nodes periodically resend the values that they know (anti-entropy). If no message is lost, the receivers
+        // already have these values, so the field may not account for any sighting. Confirm such a field anyway if it
+        // eventually carries most of the values. A list of counters does not meet that condition. The loop above skips
+        // replies, because a reply lists values only to acknowledge them.
         let mut confirmed_fields: BTreeSet<Field> = listed_values_by_field
             .into_iter()
             .filter(|(_, values)| 2 * values.len() > self.traced_values.len())

@@ -12,7 +12,7 @@ use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 /// microseconds.
 pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
 
-/// Returns the values that a request stores, encoded as strings. Each value is a set element or a key-value entry.
+/// Returns the values that a request writes, encoded as strings. Each value is a set element or a key-value entry.
 fn written_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
     let (f, value) = (&*request.f, &request.value);
     let written_entry = |micro_op: &Value| match micro_op.as_seq()? {
@@ -33,8 +33,8 @@ fn written_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
     single_value.into_iter().collect()
 }
 
-/// Returns the set element that a client's request adds, based on the body of the message. This is needed if the
-/// message is not linked to an operation in the history.
+/// Returns the set element in the body of a client's request message. This is the fallback for a message that is not
+/// linked to an operation in the history.
 fn element_added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
     let field = match &*table.kinds[row.kind] {
         "broadcast" => "message",
@@ -44,8 +44,8 @@ fn element_added_by_message(table: &MessageTable, row: &MessageRow) -> Option<St
     scalar_text(table.data(row).get(field)?)
 }
 
-/// Maps each value that a client sent to the nodes that received it. Considers only the rows `..end` of the message
-/// table.
+/// Returns the values that clients sent, each with the nodes that received it. Considers only the first `end` rows of
+/// the message table.
 pub(super) fn client_values(
     history: &History,
     table: &MessageTable,

@@ -33,7 +33,7 @@ pub struct Mix {
 }
 
 impl Mix {
-    /// Adds a stream with its weight, which must be above 0.
+    /// Adds a stream with the given weight, which must be positive.
     ///
     /// # Panics
     ///
@@ -253,8 +253,8 @@ mod tests {
         move |_: &mut ChaCha8Rng| Invocation::new(f, 0)
     }
 
-    /// Runs a generator until `end`. Returns the operations, and whether the generator finished. Each operation is a
-    /// pair of its function name and its start time in whole seconds.
+    /// Runs a generator until `end`. Returns the operations, and whether the generator finished. Each operation is
+    /// represented as `(function name, start time in whole seconds)`.
     fn run(mut generator: impl Generator, end: Duration) -> (Vec<(String, u64)>, bool) {
         let mut threads = Threads::new(1);
         let mut rng = Seed(1).stream("generator");

@@ -1,4 +1,4 @@
-//! A generator that sends one request to every node. Workloads use it in their final phase.
+//! A generator that sends one request to every node. Workloads use this generator in their final phase.
 
 use super::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation};
@@ -8,7 +8,7 @@ use crate::history::{Kind, Operation};
 /// The request for node *i* is sent by client thread *i*, which is assigned to that node. There must therefore be at
 /// least as many threads as nodes.
 pub struct EachNode {
-    /// The request for each node, and the number of attempts left.
+    /// For each node, its request and the number of attempts that remain.
     requests: Vec<(Invocation, u32)>,
     /// The nodes whose request still has to be sent or retried.
     pending_nodes: Vec<usize>,

@@ -4,9 +4,9 @@ use rand::{Rng, RngExt};
 
 use crate::seed::ChaCha8Rng;
 
-/// A fixed number of slots, each of which holds an active key. After a key has been written a maximum number of times,
-/// a fresh key takes its slot. Slots are sampled with exponential weights: the last slot has a probability of about ½,
-/// the second-to-last about ¼, and so on.
+/// A fixed number of slots, each of which holds an active key. After a key has been written `max_writes` times, a fresh
+/// key takes its slot. Slots are sampled with exponential weights: the last slot has a probability of about ½, the
+/// second-to-last about ¼, and so on.
 #[derive(Clone, Debug)]
 pub struct KeyPool {
     /// The contents of each slot, as `(key, last value written to the key)`. The value is 0 before the first write.
@@ -48,9 +48,9 @@ impl KeyPool {
     }
 
     /// Samples a key, and then chooses between a read and a write with equal probability. If the choice is a write but
-    /// the key has no writes left, a fresh key replaces that key and sampling starts over. Only writes are discarded in
-    /// this way, so reads are slightly more frequent than writes. The first operation on a fresh key is equally likely
-    /// to be a read or a write.
+    /// the key has no writes left, a fresh key replaces that key and sampling starts over. Starting over discards a
+    /// write but never a read, so reads are slightly more frequent than writes. The first operation on a fresh key is
+    /// equally likely to be a read or a write.
     pub fn draw(&mut self, rng: &mut ChaCha8Rng) -> Access {
         loop {
             let slot = self.sample_slot(rng);
@@ -67,8 +67,10 @@ impl KeyPool {
         }
     }
 
-    /// Samples a slot. With *n* slots, slot *i* has probability 2^*i* / (2^*n* - 1). The slot's distance from the last
-    /// slot follows a geometric distribution. If a sampled distance is out of range, the method tries again.
+    /// Samples a slot. With *n* slots, slot *i* has probability 2^*i* / (2^*n* - 1).
+    ///
+    /// The method samples the distance from the last slot, using a geometric distribution. If the distance is out of
+    /// range, it samples again.
     fn sample_slot(&self, rng: &mut ChaCha8Rng) -> usize {
         let last_slot = self.slots.len() - 1;
         loop {

@@ -1,14 +1,16 @@
 //! Generators, which decide which operation is invoked next, by which thread, and when.
 //!
-//! The test runner polls a [`Generator`] whenever something changes. The generator responds with a due operation, with
-//! a request to wait, or with [`Next::Done`]. The runner reports completed operations through [`Generator::observe`]. A
+//! The test runner polls a [`Generator`] whenever something changes. The result is either an operation to invoke now, a
+//! request to wait, or [`Next::Done`]. The runner reports completed operations through [`Generator::observe`]. A
 //! [`Stream`] is simpler than a generator: it only produces operations, without choosing threads or times.
 //!
 //! A workload builds its generator from these parts:
 //! - A stream produces the operations: [`Mix`], [`Filter`], or a closure.
 //! - [`AnyThread`] or [`EachThread`] assigns the operations to threads.
 //! - [`Stagger`] spaces the operations out in time.
-//! - [`Limit`], [`For`], [`Then`] and [`OncePerThread`] limit generators or run them in sequence.
+//! - [`Limit`] and [`For`] stop a generator after a given number of operations or a given time.
+//! - [`Then`] runs two generators in sequence.
+//! - [`OncePerThread`] invokes one operation on every thread.
 
 mod combine;
 mod each_node;
@@ -56,7 +58,7 @@ impl Invocation {
         }
     }
 
-    /// Adds a key and its value to `extra`, such as `:final? true`.
+    /// Adds a key and its value, such as `:final? true`, to `extra`.
     pub fn with(
         mut self,
         name: impl Into<Cow<'static, str>>,
@@ -155,17 +157,19 @@ impl<S: Stream> Generator for AnyThread<S> {
     }
 }
 
-/// Spaces operations out in time. The gap between two consecutive operations, on any threads, is uniformly distributed
-/// between 0 and `2 / rate` seconds.
+/// Spaces operations out in time. The gap between two consecutive operations is uniformly distributed between 0 and
+/// `2 / rate` seconds. The rate applies to all threads together.
 ///
 /// The first operation is due immediately. If all threads are busy when an operation is due, the operation starts as
-/// soon as a thread is free. The schedule then continues from that time and does not catch up.
+/// soon as a thread is free. The next gap is then measured from that late start, so the generator does not make up for
+/// the delay.
 pub struct Stagger<G> {
     inner: G,
     /// The maximum gap, or `None` if the rate is 0 and no operation is ever due.
     max_gap: Option<Duration>,
+    /// When the next operation is due, or `None` before the first poll.
     next_at: Option<Duration>,
-    /// Whether the inner generator had no operation ready at the last due time.
+    /// Whether the next operation is overdue because the inner generator had to wait, for example for a free thread.
     was_blocked: bool,
 }
 
@@ -218,7 +222,7 @@ impl<G: Generator> Generator for Stagger<G> {
 /// Invokes the same operation once on every thread, as soon as that thread is free.
 pub struct OncePerThread {
     invocation: Invocation,
-    /// Whether each thread has invoked the operation.
+    /// For each thread, whether it has invoked the operation.
     has_started: Vec<bool>,
     started_count: usize,
 }
@@ -252,8 +256,7 @@ impl Generator for OncePerThread {
     }
 }
 
-/// Assigns each operation of a stream to one free thread. Unlike `AnyThread`, this generator chooses the thread at
-/// random.
+/// Like `AnyThread`, but chooses the free thread at random. Despite the name, each operation runs on only one thread.
 pub struct EachThread<S>(pub S);
 
 impl<S: Stream> Generator for EachThread<S> {

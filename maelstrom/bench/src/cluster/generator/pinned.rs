@@ -1,9 +1,9 @@
 //! *Pinned* operations, each of which has a fixed time and a fixed client thread. They replace the operations that a
 //! workload's generator would produce.
 //!
-//! Shrinking (minimizing a failing run) removes operations from the run. A generator chooses among the free threads, so
-//! removing one generated operation can change all later ones. Removing a pinned operation leaves the other operations
-//! unchanged.
+//! Pinning helps with *shrinking*, which minimizes a failing run by removing operations. A generator's choices depend
+//! on which threads are free, so removing one generated operation can change all later ones. Removing a pinned
+//! operation leaves the other operations unchanged.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -48,7 +48,7 @@ impl PinnedOperation {
         (is_lossless && !text.contains([';', '\''])).then_some(pinned)
     }
 
-    /// Returns the invocation to pass to a workload's client.
+    /// Returns this operation as an invocation that a workload's client can execute.
     pub fn invocation(&self) -> Invocation {
         Invocation::new(self.f.clone(), self.value.clone())
     }
@@ -107,7 +107,7 @@ impl FromStr for PinnedOperation {
 pub(crate) struct PinnedGenerator {
     operations: VecDeque<PinnedOperation>,
     /// The workload's generator. It produces no operations here. It still observes the history, because the workload's
-    /// final phase may depend on what this generator has seen.
+    /// final phase may depend on those observations.
     original_generator: Box<dyn Generator>,
 }
 

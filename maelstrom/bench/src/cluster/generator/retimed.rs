@@ -8,12 +8,11 @@ use crate::clock::Clock;
 use crate::history::Operation;
 
 /// Runs a generator on its own clock, which can be faster or slower than the run's clock. A faster clock makes
-/// operations more frequent. This works both for generators that have a rate and for generators that have precomputed
-/// arrival times.
+/// operations more frequent. This works for any generator, even one that has precomputed the times of its operations.
 pub(crate) struct TimeScaled {
     inner: Box<dyn Generator>,
-    /// The speed of the generator's clock relative to the run's clock. Other owners of this cell can change the speed
-    /// at any time.
+    /// The speed of the generator's clock relative to the run's clock. The cell is shared, so other code can change the
+    /// speed at any time.
     speed: Rc<Cell<f64>>,
     /// The generator's clock. `reading_at` converts the run's time (the *base time*) to the generator's time, and
     /// `base_time_at` converts it back.
@@ -38,7 +37,7 @@ impl Generator for TimeScaled {
             self.clock.set_speed(turn.now, speed);
         }
         if speed == 0.0 {
-            // The generator's clock is stopped, so there is no time at which the next operation becomes due.
+            // The generator's clock is stopped, so wait without a deadline.
             return Next::Wait(None);
         }
         let next = self.inner.next(&mut Turn {

@@ -21,9 +21,9 @@ pub struct Threads {
     /// The position at which the search for a free thread starts. There is one position for each client thread, and a
     /// last position for the nemesis.
     ///
-    /// As in Maelstrom, every dispatch advances the cursor by exactly one position, whichever thread was chosen. A
-    /// search from the nemesis's position wraps around to thread 0. Low-numbered threads therefore get extra turns when
-    /// all threads are free.
+    /// As in Maelstrom, every call to `dispatch` advances the cursor by exactly one position, no matter which thread
+    /// got the operation. A search that starts at the nemesis's position wraps around to thread 0. If all threads are
+    /// free, thread 0 is thus chosen twice per cycle.
     cursor: usize,
 }
 
@@ -131,7 +131,8 @@ impl Threads {
             .skip_while(move |&thread| thread < start)
     }
 
-    /// Records that an operation was assigned to `thread`, and advances the cursor. `None` stands for the nemesis.
+    /// Records that an operation was assigned to `thread`, and advances the cursor. `thread` is `None` if the operation
+    /// was assigned to the nemesis.
     pub fn dispatch(&mut self, thread: Option<usize>) {
         if let Some(thread) = thread {
             assert!(
@@ -144,8 +145,8 @@ impl Threads {
         self.cursor = (self.cursor + 1) % (self.len() + 1);
     }
 
-    /// Marks a thread as free after its operation has completed. `crashed` is Jepsen's term for an unknown outcome (an
-    /// `info` completion). In that case, the thread gets a new process number.
+    /// Marks a thread as free after its operation has completed. `crashed` is true if the operation's outcome is
+    /// unknown (an `info` completion). The thread then gets a new process number.
     pub fn release(&mut self, thread: usize, crashed: bool) {
         assert!(!self.is_free(thread), "thread {thread} was not busy");
         self.free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS);
@@ -155,8 +156,8 @@ impl Threads {
         }
     }
 
-    /// Restores a thread's process number from an earlier run that is being resumed. This never lowers the thread's
-    /// process number.
+    /// Restores the process number that a thread had in an earlier run, so that the run can be resumed. If the thread
+    /// already has a higher number, it keeps that number.
     pub(crate) fn restore_process(&mut self, thread: usize, process: u64) {
         self.process[thread] = self.process[thread].max(process);
         let next = self.process[thread] + self.len() as u64;
@@ -168,15 +169,15 @@ impl Threads {
         self.process[thread] = self.new_process(thread);
     }
 
-    /// Allocates an unused process number for `thread`. The number is congruent to `thread` modulo the number of
-    /// threads, so all processes of a thread talk to the same node.
+    /// Allocates an unused process number for `thread`. As in Jepsen, the process number modulo the thread count is
+    /// always `thread`. That remainder determines which node a process talks to, so the thread keeps its node.
     pub(crate) fn new_process(&mut self, thread: usize) -> u64 {
         let next = self.next_process[thread] + self.len() as u64;
         std::mem::replace(&mut self.next_process[thread], next)
     }
 }
 
-/// Returns the positions of the set bits.
+/// Returns the positions of the bits that are 1.
 fn set_bits(mut bits: u64) -> impl Iterator<Item = usize> {
     std::iter::from_fn(move || {
         let bit = bits.trailing_zeros() as usize;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// The length in bytes at which an encoded node name is truncated. This leaves room for a hash and an extension within
-/// the 255 bytes that file systems allow.
+/// An encoded node name is truncated to this many bytes. The limit leaves room for a hash and an extension within the
+/// 255 bytes that file systems allow.
 const MAX_BYTES: usize = 200;
 
 /// Returns a file name for each node. Node names may be any text. A file name never refers to anything outside its

@@ -1,5 +1,5 @@
-//! A [`Host`] runs the nodes of a cluster. There are three kinds of host. They run the nodes as ordinary processes in
-//! real time, as ptrace-supervised processes in virtual time, or as in-process tasks in virtual time.
+//! A [`Host`] runs the nodes of a cluster. Depending on the kind of host, the nodes are ordinary processes in real
+//! time, ptrace-supervised processes in virtual time, or in-process tasks in virtual time.
 //!
 //! A host starts nodes, delivers their input, and returns their output. It also provides the clock, and all waiting
 //! goes through [`Host::wait`]. The rest of the harness (the event loop, the network, the workloads and the nemesis)
@@ -51,8 +51,8 @@ pub enum Event {
         /// A description of how the node exited, including its last output.
         report: String,
     },
-    /// The host asks the event loop to kill and restart a node. Exhaustive search, which explores all orders of events,
-    /// injects crashes this way.
+    /// The host asks the event loop to kill and restart a node. This is how crashes are injected during an exhaustive
+    /// search, a kind of test that tries every order of events.
     Crash {
         /// The node's index.
         node: usize,
@@ -63,7 +63,7 @@ pub enum Event {
     Woken,
 }
 
-/// The error that indicates that the user interrupted a run. If a command performs several runs, this error also
+/// The error that is returned when the user interrupts a run. If a command performs several runs, this error also
 /// cancels the remaining runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Interrupted;
@@ -76,7 +76,7 @@ impl std::fmt::Display for Interrupted {
 
 impl std::error::Error for Interrupted {}
 
-/// The recent output of a running node. Error messages include this output to help explain why the node does not reply.
+/// The recent output of a running node. If the node fails to reply, the error message quotes this output.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecentOutput {
     /// The last complete lines of stdout, oldest first.
@@ -92,7 +92,7 @@ pub struct RecentOutput {
 pub struct StderrLine {
     /// The node's index.
     pub node: usize,
-    /// The time on the host's clock.
+    /// The line's timestamp, according to the host's clock.
     pub at: Duration,
     /// The line, without its line break.
     pub text: String,
@@ -103,7 +103,7 @@ pub trait Host {
     /// Returns the time since the host was created.
     fn now(&self) -> Duration;
 
-    /// Starts a node that is not running.
+    /// Starts a node. The node must not already be running.
     ///
     /// # Errors
     ///
@@ -121,8 +121,8 @@ pub trait Host {
     /// in-process node keeps running and never lets virtual time advance.
     fn wait(&mut self, until: Option<Duration>) -> Result<Event>;
 
-    /// Polls for the next event. This is the non-blocking version of [`wait`](Host::wait). Some hosts need it, because
-    /// their nodes can run only after the calling thread yields. Only those hosts ever return `Pending`.
+    /// Polls for the next event. This is the non-blocking version of [`wait`](Host::wait). It exists for hosts whose
+    /// nodes cannot run until the calling thread yields. Other hosts never return `Pending`.
     ///
     /// After a `Pending` result, the run is suspended until the next poll. The host does not call a waker, so the
     /// caller decides when to poll again.
@@ -130,7 +130,7 @@ pub trait Host {
         Poll::Ready(self.wait(until))
     }
 
-    /// Kills a node, which loses its in-memory state.
+    /// Kills a node. The node loses its in-memory state.
     ///
     /// # Errors
     ///
@@ -151,8 +151,8 @@ pub trait Host {
     /// Returns an error if the node is not running.
     fn resume(&mut self, node: usize) -> Result<()>;
 
-    /// Returns whether the host runs in real time. In virtual time, a wait takes only as much real time as the nodes
-    /// need for their computation.
+    /// Returns `true` if the host runs in real time, and `false` if it runs in virtual time. Virtual time skips ahead
+    /// whenever all nodes are idle.
     fn is_real_time(&self) -> bool {
         false
     }

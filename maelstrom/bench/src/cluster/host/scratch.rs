@@ -8,8 +8,8 @@ use tempfile::TempDir;
 
 /// Creates a temporary directory that only the current user can access.
 ///
-/// The directory's name is random, but cannot affect a simulated run. Simulated nodes access the directory through
-/// fixed mount points, and its real path always has the same length.
+/// The directory's random name does not make a simulated run nondeterministic. Simulated nodes access the directory
+/// through fixed mount points, and even the length of the real path is the same in every run.
 ///
 /// # Errors
 ///

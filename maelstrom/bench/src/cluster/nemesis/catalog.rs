@@ -20,10 +20,10 @@ pub struct FaultSpec {
     pub label: Cow<'static, str>,
     /// A one-line description of the fault's effect.
     pub description: Cow<'static, str>,
-    /// The function name (`:f`) of the history entry for the start of the fault, such as `start-partition`. Plots do
-    /// not distinguish between faults that have the same function name.
+    /// The function name (`:f`) that the history records when the fault starts, such as `start-partition`. Plots do not
+    /// distinguish between faults that have the same function name.
     pub start: Cow<'static, str>,
-    /// The function name (`:f`) of the history entry for the end of the fault.
+    /// The function name (`:f`) that the history records when the fault ends.
     pub stop: Cow<'static, str>,
     /// Whether the fault works only on simulated nodes.
     pub is_simulated_only: bool,
@@ -70,8 +70,8 @@ impl FaultSpec {
         self
     }
 
-    /// Sets the function names (`:f`) under which the start and the end of the fault are [recorded](super::FaultRecord)
-    /// in the history. The defaults are `start-NAME` and `stop-NAME`.
+    /// Sets the function names (`:f`) that the history [records](super::FaultRecord) when the fault starts and ends.
+    /// The defaults are `start-NAME` and `stop-NAME`.
     pub fn recorded_as(
         mut self,
         start: impl Into<Cow<'static, str>>,
@@ -81,14 +81,13 @@ impl FaultSpec {
         self
     }
 
-    /// Marks the fault as unavailable for real processes.
+    /// Marks the fault as one that works on simulated nodes but not on real processes.
     pub fn simulated_only(mut self) -> FaultSpec {
         self.is_simulated_only = true;
         self
     }
 
-    /// Returns a schedule that turns the fault on and off. Each period with or without the fault lasts `interval` on
-    /// average.
+    /// Returns a schedule that turns the fault on and off. The mean time between two switches is `interval`.
     pub fn schedule(&self, interval: Duration) -> Schedule {
         (self.build_schedule)(interval)
     }
@@ -186,7 +185,8 @@ fn built_in_faults() -> Vec<FaultSpec> {
             .recorded_as("bump-clock", "reset-clock")
             .simulated_only(),
         FaultSpec {
-            // The adversary decides for itself when to inject faults, so it is always active and ignores the interval.
+            // The adversary is a nemesis that decides for itself when to inject faults. It is therefore always active,
+            // and ignores the interval.
             build_schedule: Arc::new(|_| Adversary::new().always()),
             ..FaultSpec::new(Adversary::NAME, Adversary::new).describe(
                 Adversary::NAME,

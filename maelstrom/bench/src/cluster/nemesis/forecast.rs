@@ -6,11 +6,12 @@ use super::{FaultContext, Nemesis, RNG_STREAM};
 use crate::seed::Seed;
 
 impl Nemesis {
-    /// Returns the total time during which at least one link is cut, in a run with this seed and time limit.
+    /// Predicts how long the network will be partitioned in a run with this seed and time limit. The result is the
+    /// total time during which at least one link is cut.
     ///
-    /// A partition does not always cut a link, so a run with partitions can still have a total of zero. For example,
-    /// one of Maelstrom's partition kinds isolates a third of the nodes. In a cluster of two, that rounds down to no
-    /// nodes.
+    /// The result can be zero even if the run has partition faults, because such a fault does not always cut a link.
+    /// For example, one kind of partition isolates a third of the nodes. In a cluster of two, a third rounds down to
+    /// zero nodes.
     pub fn time_partitioned(
         mut self,
         nodes: &[String],
@@ -69,8 +70,8 @@ mod tests {
                 .filter_map(act)
                 .collect::<Vec<(Duration, FaultRecord)>>()
         };
-        // Each partition produces two records, one for its start and one for its end. If only the third partition
-        // (index 2) is kept, its records must equal records 4 and 5 of the full run.
+        // Each partition produces two records, one for its start and one for its end. A run that keeps only the third
+        // partition (index 2) must therefore produce the last two of the full run's six records.
         assert_eq!(records(Kept::Only([2].into())), records(Kept::All)[4..]);
     }
 }

@@ -65,7 +65,7 @@ impl ManualFaults {
         }
     }
 
-    /// Takes over the faults that were active at the end of an earlier run's `history`, so that the run can continue.
+    /// Prepares to continue an earlier run, by taking over the faults that were active at the end of its `history`.
     /// Kills, pauses and partitions become manual faults. All other network faults end. Returns one history record for
     /// each fault that ends.
     pub(super) fn adopt(
@@ -195,7 +195,8 @@ impl ManualFaults {
     }
 }
 
-/// Each pair holds the name of a network fault and the `:f` of the history entry that stops the fault.
+/// The network faults other than partitions. Each pair holds the name of a fault and the name (`:f`) of the nemesis
+/// operation that stops it.
 const NON_PARTITION_FAULTS: [(&str, &str); 4] = [
     ("delays", "stop-delays"),
     ("duplication", "stop-duplication"),
@@ -222,7 +223,7 @@ fn node_index(name: &str, cx: &FaultContext<'_>) -> usize {
     index.expect("the command's node names have been validated")
 }
 
-/// Returns the value that marks a history record as a manual fault.
+/// Returns the value that identifies a manual fault in the history.
 fn manual_marker() -> Value {
     Value::keyword("by-hand")
 }

@@ -5,8 +5,8 @@
 //! be selected by name on the command line. The [`Adversary`] is the only fault that observes the cluster and reacts to
 //! its behavior.
 //!
-//! Faults are active only during the *main phase* of a run. That phase is followed by recovery and the final
-//! operations.
+//! Faults are active only during the *main phase* of a run. After that phase, the cluster gets time to recover, and the
+//! clients perform their final operations.
 
 mod adversary;
 mod catalog;
@@ -50,7 +50,7 @@ pub(crate) const RNG_STREAM: &str = "nemesis";
 pub struct FaultContext<'a> {
     /// The names of the nodes; node *i* is endpoint *i* of the network.
     pub nodes: &'a [String],
-    /// The network's faults.
+    /// The faults that currently affect the network. `net::Faults` is not the catalog `nemesis::Faults`.
     pub faults: Rc<RefCell<net::Faults>>,
     /// The nemesis's random number generator.
     pub rng: &'a mut ChaCha8Rng,
@@ -87,7 +87,7 @@ pub enum Action {
     Resume(usize),
     /// Offsets the node's wall clock by this many milliseconds.
     SetClock(usize, i64),
-    /// Makes one of the harness's clients send the node a request with this body. The reply is ignored.
+    /// Sends a client request to the node, and ignores the reply. The JSON value is the body of the request.
     Request(usize, serde_json::Value),
     /// Starts an adversary, which observes and attacks the cluster.
     StartAdversary(Adversary),
@@ -95,14 +95,14 @@ pub enum Action {
     StopAdversary,
 }
 
-/// The record of a fault's start or stop in the history.
+/// A history entry that records the start or stop of a fault.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FaultRecord {
     /// The name of the operation, such as `start-partition` (Jepsen's `:f`).
     pub f: &'static str,
-    /// The requested action.
+    /// What the nemesis was asked to do.
     pub request: Value,
-    /// The result of the action.
+    /// What the nemesis actually did.
     pub result: Value,
 }
 
@@ -135,7 +135,7 @@ pub trait Fault {
         Schedule::new(Box::new(self), Timing::Every(interval, duration))
     }
 
-    /// Keeps the fault active for the whole main phase of the run, which precedes recovery and the final operations.
+    /// Keeps the fault active for the whole main phase of the run.
     fn always(self) -> Schedule
     where
         Self: Sized + 'static,
@@ -207,7 +207,7 @@ pub struct Schedule {
     /// The time of the next start or stop, if any.
     next_at: Option<Duration>,
     is_active: bool,
-    /// Whether the latest start of the fault was skipped. Starts are skipped in order to minimize a failing run.
+    /// Whether the nemesis skipped the latest start of this fault. Skipping faults is a way to minimize a failing run.
     is_skipped: bool,
 }
 
@@ -261,7 +261,7 @@ impl fmt::Display for Schedule {
 pub struct Nemesis {
     schedules: Vec<Schedule>,
     manual_faults: ManualFaults,
-    /// The fault starts that are performed. All other starts are skipped.
+    /// Selects which of the scheduled starts actually happen. The nemesis skips the rest.
     kept_starts: Kept,
     start_count: u64,
 }
@@ -275,8 +275,8 @@ impl Nemesis {
         }
     }
 
-    /// Restricts the nemesis to the fault starts in `kept_starts`, and makes it skip all other starts. Starts are
-    /// numbered from 0 in the order in which they occur, across all schedules.
+    /// Makes the nemesis skip some faults. Each time a fault is due to start, that start gets the next index, counting
+    /// from 0 across all schedules. The start happens only if its index is in `kept_starts`.
     pub fn keep(self, kept_starts: Kept) -> Nemesis {
         Nemesis {
             kept_starts,
@@ -284,7 +284,7 @@ impl Nemesis {
         }
     }
 
-    /// Returns the number of fault starts so far, including skipped starts.
+    /// Returns how many times the nemesis has started a fault so far. Skipped starts count too.
     pub fn start_count(&self) -> u64 {
         self.start_count
     }
@@ -295,7 +295,7 @@ impl Nemesis {
         self.schedules.iter().all(is_finished)
     }
 
-    /// Returns the time of the next fault start or stop, measured from the start of the history.
+    /// Returns the next time at which a fault starts or stops, measured from the start of the history.
     pub fn next_at(&self) -> Option<Duration> {
         self.schedules
             .iter()
@@ -338,7 +338,7 @@ impl Nemesis {
         })
     }
 
-    /// Executes a command that starts or ends a fault. Ignores all other commands.
+    /// Executes a user's command, if that command starts or stops a fault. Ignores all other commands.
     pub(crate) fn execute(
         &mut self,
         command: &Command,
@@ -347,8 +347,8 @@ impl Nemesis {
         self.manual_faults.execute(command, cx)
     }
 
-    /// Takes over the faults that were still active at the end of `history`, so that the earlier run can be resumed.
-    /// These faults are treated as if they had been started manually.
+    /// Takes over the faults of an earlier run that is being resumed. Any fault that was still active at the end of
+    /// that run's `history` is treated as if a user had started it.
     pub(crate) fn adopt(
         &mut self,
         history: &[Operation],

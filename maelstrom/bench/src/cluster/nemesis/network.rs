@@ -6,6 +6,7 @@ use super::{Fault, FaultContext, FaultRecord, newtype_faults};
 use crate::edn::Value;
 use crate::net::{FaultId, LinkFault};
 
+// Declare each of these faults as a newtype around `AllLinksFault`.
 newtype_faults! { AllLinksFault:
     /// Drops some of the messages that nodes send to each other.
     Loss,
@@ -54,7 +55,7 @@ struct AllLinksFault {
 }
 
 impl AllLinksFault {
-    /// Returns the operation names (Jepsen's `:f`) that the history uses for starting and for stopping the fault.
+    /// Returns the names (Jepsen's `:f`) of the two history operations that start and stop the fault.
     fn operation_names(&self) -> [&'static str; 2] {
         match self.fault {
             LinkFault::Loss(_) => ["start-loss", "stop-loss"],

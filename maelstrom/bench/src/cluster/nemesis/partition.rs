@@ -10,7 +10,8 @@ use crate::edn::Value;
 use crate::net::{EndpointId, FaultId};
 use crate::seed::ChaCha8Rng;
 
-/// Maps each receiver to the senders whose messages it cannot receive. Nodes are identified by their indices.
+/// The links that a partition cuts. Maps each node to the senders that it cannot hear. Nodes are identified by their
+/// indices.
 pub(super) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
 
 /// The shape of a partition.
@@ -19,8 +20,7 @@ pub(super) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
 pub enum PartitionKind {
     /// Isolates one node from the rest.
     One,
-    /// Isolates the largest possible group that contains less than a third of the nodes. In a cluster of three or fewer
-    /// nodes, this group is empty.
+    /// Isolates just under a third of the nodes. In a cluster of three or fewer nodes, no node is isolated.
     MinorityThird,
     /// Splits the cluster into halves. If the number of nodes is odd, one side is a majority.
     Majority,
@@ -31,7 +31,7 @@ pub enum PartitionKind {
 }
 
 impl PartitionKind {
-    /// The four kinds that Maelstrom (the upstream project) supports.
+    /// The four kinds that Maelstrom supports. ("Upstream" means Maelstrom, on which this crate is modeled.)
     pub const UPSTREAM: [PartitionKind; 4] = [
         PartitionKind::One,
         PartitionKind::MinorityThird,
@@ -131,11 +131,11 @@ struct LinkGraph {
     /// The nodes, grouped by degree.
     nodes_by_degree: Vec<Vec<usize>>,
     degree: Vec<usize>,
-    /// The position of each node in its `nodes_by_degree` list.
+    /// For each node, its position in `nodes_by_degree[degree[node]]`.
     position: Vec<usize>,
 }
 
-/// The number of failed attempts after which rejection sampling gives up and scans the list of nodes.
+/// The maximum number of random picks in `LinkGraph::sample`. If no pick is eligible, the method scans the whole list.
 const MAX_SAMPLE_ATTEMPTS: usize = 16;
 
 impl LinkGraph {
@@ -194,7 +194,7 @@ impl LinkGraph {
     }
 }
 
-/// Cuts links between nodes in the shape of a [`PartitionKind`].
+/// A fault that cuts links between nodes. A [`PartitionKind`] determines which links are cut.
 pub struct Partition {
     kinds: Vec<PartitionKind>,
     /// The ID of the network fault that cuts the links, or `None` while the partition is not active.
@@ -202,7 +202,7 @@ pub struct Partition {
 }
 
 impl Partition {
-    /// Creates a partition whose kind is sampled from `kinds` each time the fault starts.
+    /// Creates a partition fault. Each time the fault starts, it chooses one of `kinds` at random.
     pub fn of(kinds: impl Into<Vec<PartitionKind>>) -> Partition {
         Partition {
             kinds: kinds.into(),
@@ -210,7 +210,7 @@ impl Partition {
         }
     }
 
-    /// Creates a partition of any of Maelstrom's four kinds.
+    /// Creates a partition fault that chooses among Maelstrom's four kinds.
     pub fn any() -> Partition {
         Partition::of(PartitionKind::UPSTREAM)
     }
@@ -357,7 +357,7 @@ mod tests {
                         "{blocked:?}"
                     );
                 }
-                // In a small ring, no two nodes may have the same majority.
+                // In a small ring, each node must hear a different majority.
                 if node_count <= 5 {
                     let views: BTreeSet<_> = blocked.values().collect();
                     assert_eq!(views.len(), node_count, "{blocked:?}");
@@ -372,7 +372,7 @@ mod tests {
         for blocked in samples(PartitionKind::MajoritiesRing, node_count).take(2) {
             for blocked_senders in blocked.values() {
                 let reachable = node_count - blocked_senders.len();
-                // A majority of 300 nodes is 151.
+                // A majority of 300 nodes is 151. Allow up to three extra links.
                 assert!((151..=154).contains(&reachable), "{reachable}");
             }
         }

@@ -49,9 +49,9 @@ impl fmt::Display for Target {
     }
 }
 
-/// A change in a node's state, as `(function, state, action)`. The function is the `:f` field of the history entry,
-/// such as `kill`. The state is the node's state afterward, such as `killed`. The action performs the change on a given
-/// node.
+/// A change in a node's state, as `(function, state, action)`. `function` is the `:f` field of the history entry, such
+/// as `kill`. `state` is the node's state afterward, such as `killed`. `action` takes a node index and returns the
+/// `Action` that makes the change.
 pub(super) type Transition = (&'static str, &'static str, fn(usize) -> Action);
 
 /// The transitions that kill a node and restart it.

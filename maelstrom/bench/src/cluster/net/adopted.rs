@@ -25,7 +25,8 @@ impl Net {
         }
     }
 
-    /// Records the `fate` of message `id` in the earlier run, for example that the message was received or lost.
+    /// Records the fate of message `id` in the earlier run. A message's *fate* is its outcome, such as received or
+    /// lost.
     ///
     /// The fate is always written to the message log, if there is one. If the fate is `Received` and the caller
     /// provides `message`, the journal also counts the message as received.

@@ -19,8 +19,8 @@ pub(super) fn queued_bytes(body: &Body) -> usize {
 }
 
 impl Net {
-    /// Returns an error if the queued messages exceed [`BACKLOG_BYTES`]. Most calls return immediately, because fewer
-    /// than `MEASUREMENT_INTERVAL_BYTES` have been sent since the last measurement.
+    /// Returns an error if the queued messages exceed [`BACKLOG_BYTES`]. The backlog is measured only once per
+    /// `MEASUREMENT_INTERVAL_BYTES` of traffic, so most calls return immediately.
     pub(crate) fn check_backlog(&mut self) -> Result<()> {
         if self.unmeasured_bytes < MEASUREMENT_INTERVAL_BYTES {
             return Ok(());
@@ -53,7 +53,8 @@ mod tests {
     fn backlog_above_the_limit_is_an_error() {
         let latency = Latency::constant(Duration::from_secs(1));
         let new_net = || Net::new(latency, Seed(1), Recording::First(0));
-        // A network that reorders messages keeps them in `InFlight` rather than in the inboxes, so test both kinds.
+        // An ordinary network queues messages in the receivers' inboxes, but a reordering network queues them in
+        // `InFlight`. Test both networks.
         for mut net in [new_net(), new_net().reordering(InFlight::default())] {
             let [a, b] = ["n0", "n1"].map(|name| net.register(name, Role::Node));
             let body: Body = "x".repeat(1 << 20).into();
@@ -61,7 +62,8 @@ mod tests {
                 net.send_for(None, Duration::ZERO, a, b, body.clone());
                 net.check_backlog().is_err()
             });
-            // Each message is 1 MiB, so the 256th exceeds the limit. The backlog is measured every 32 messages.
+            // The limit is 256 MiB. Each message takes 1 MiB plus overhead, so the 256th message exceeds the limit. The
+            // backlog is measured every 32 messages, so the error can come up to 32 messages later.
             assert!(
                 matches!(sends_until_error, Some(256..=288)),
                 "{sends_until_error:?}"

@@ -7,17 +7,17 @@ use std::rc::Rc;
 /// than entries, several nodes share one entry.
 const MAX_ENTRIES: usize = 64;
 
-/// A vector clock with one entry per node. Each clock belongs to an endpoint or a message, called its **owner**. A
-/// node's entry is an index into the history. If a client sent a request to that node before that point in the history,
-/// the request may have influenced the owner.
+/// A vector clock with one entry per node. Each clock belongs to an endpoint or a message, called its **owner**. Each
+/// entry is an index into the history of client operations. For example, if the entry for n1 is 7, then the requests
+/// that clients sent to n1 before index 7 may have influenced the owner.
 ///
 /// The clock ignores the content of messages, so it may include requests that had no real influence. But it never
-/// misses a request: it [includes](CausalPast::includes) every request from which a chain of delivered messages leads
-/// to the owner.
+/// misses a request. If a chain of delivered messages leads from a request to the owner, the clock
+/// [includes](CausalPast::includes) that request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CausalPast(Option<Rc<[usize]>>);
 
-/// The request that a client sent to a node for one operation.
+/// A client's request to a node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Request {
     /// The index of the node to which the request was sent.
@@ -67,7 +67,8 @@ impl CausalPast {
         self.0 = Some(merged);
     }
 
-    /// Returns the clock's entries. Each is an exclusive upper bound on the history indices of the included requests.
+    /// Returns the clock's entries. The clock includes a request if the request's history index is less than the
+    /// corresponding entry.
     fn bounds(&self) -> &[usize] {
         self.0.as_deref().unwrap_or_default()
     }

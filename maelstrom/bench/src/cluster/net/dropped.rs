@@ -1,4 +1,4 @@
-//! Stores the messages that faults have dropped, so that a nemesis can still deliver them later.
+//! Stores the messages that were dropped by injected faults, so that a nemesis can still deliver them later.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -19,14 +19,15 @@ pub(crate) struct DroppedMessage {
     pub message: Message,
 }
 
-/// The dropped messages of a run. Each can be delivered at most once.
+/// The messages that were dropped during a run. A nemesis can deliver each message at most once.
 #[derive(Debug, Default)]
 pub(crate) struct DroppedMessages {
     /// The dropped messages that have not been scheduled for late delivery, oldest first.
     messages: VecDeque<DroppedMessage>,
     /// The total size of `messages`.
     bytes: usize,
-    /// The messages scheduled for late delivery, keyed by arrival time and sequence number.
+    /// The messages that are scheduled for late delivery. The key is the arrival time, followed by a sequence number
+    /// that breaks ties.
     late_deliveries: BTreeMap<(Duration, u64), Message>,
     next_sequence: u64,
 }
@@ -42,9 +43,9 @@ impl DroppedMessages {
         }
     }
 
-    /// Schedules dropped messages for late delivery. Calls `arrival_time` for each message, oldest first. If the
-    /// closure returns a time, the message arrives when the network's clock reaches that time, regardless of faults. If
-    /// the closure returns `None`, the message remains stored, and a later call can still schedule it.
+    /// Schedules dropped messages for late delivery. The callback `arrival_time` is called for each message, oldest
+    /// first. If it returns a time, the message arrives at that time on the network's clock, regardless of faults. If
+    /// it returns `None`, the message remains stored, and can still be scheduled later.
     pub fn deliver_late(
         &mut self,
         mut arrival_time: impl FnMut(&DroppedMessage) -> Option<Duration>,

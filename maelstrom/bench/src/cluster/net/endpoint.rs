@@ -23,8 +23,8 @@ pub enum Role {
 pub(super) struct Endpoint {
     pub(super) name: Rc<str>,
     pub(super) role: Role,
-    /// Whether the name starts with `c`. Maelstrom treats every endpoint with such a name as a client, even if its
-    /// `role` is not `Client`.
+    /// Whether the name starts with `c`. Maelstrom identifies clients by that prefix alone, so it counts such an
+    /// endpoint as a client regardless of `role`.
     pub(super) counts_as_client: bool,
     pub(super) inbox: BinaryHeap<Envelope>,
     pub(super) pump: Pump,
@@ -38,7 +38,8 @@ pub(super) struct Endpoint {
 pub(super) enum Pump {
     /// The pump takes the next message as soon as the inbox has one.
     Ready,
-    /// The pump has taken this message, and sleeps until the given time to deliver it.
+    /// The pump has taken a message and is sleeping until the message is due. The `Duration` is the wake-up time on the
+    /// run's clock.
     Sleeping(Duration, Envelope),
     /// Incoming messages stay in the inbox. This is the state of a client that is not waiting for a reply.
     Stopped,
@@ -48,8 +49,8 @@ pub(super) enum Pump {
     Gone,
 }
 
-/// A message in an inbox. Messages leave the inbox in order of their `deadline`, which is the time at which they should
-/// arrive. Messages with equal deadlines leave in the order in which they were sent (`sequence`).
+/// A message in an inbox. Its `deadline` is its scheduled arrival time, and `sequence` numbers the messages in the
+/// order in which they were sent. Messages leave the inbox in order of `deadline`, and `sequence` breaks ties.
 pub(super) struct Envelope {
     pub(super) deadline: Duration,
     pub(super) sequence: u64,

@@ -1,13 +1,13 @@
 //! The network's active faults: partitions, loss, duplication and delays.
 //!
-//! Each active fault has an ID, so any number of faults can be active at once, even of the same kind. Partitions are
-//! directed: they block the messages from a sender to a receiver. Loss, duplication and delays affect only messages
-//! between nodes. As in Maelstrom, clients and services are never cut off.
+//! Each active fault has an ID, so any number of faults can be active at once, even of the same kind. A partition is a
+//! set of cut links. Each link is one-way, from a sender to a receiver. Loss, duplication and delays affect only
+//! messages between nodes. As in Maelstrom, partitions never cut off clients or built-in services such as lin-kv.
 //!
-//! A fault *selects* the messages that it would affect. Two mechanisms can override that selection when a failing run
-//! is replayed. To minimize the run, a replay can *spare* some selected messages, which are then delivered normally. To
-//! test the suspected cause of an anomaly, a replay can apply an *intervention*, which exempts one message or one
-//! period of time from all faults.
+//! A fault first *selects* a message, and then drops, duplicates or delays it. When a failing run is replayed, two
+//! mechanisms can prevent that second step. To find the fewest faults that still cause the failure, a replay can
+//! *spare* some selected messages, which are then delivered normally. To test the suspected cause of an anomaly, a
+//! replay can apply an *intervention*, which exempts one message or one period of time from all faults.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,7 @@ use super::message::{EndpointId, Message};
 use crate::decisions::Kept;
 use crate::seed::ChaCha8Rng;
 
-/// The maximum delay of a duplicate after the original message, in milliseconds.
+/// A duplicate arrives at most this many milliseconds after the original message.
 const MAX_DUPLICATE_DELAY_MS: u64 = 50;
 
 /// Identifies an active fault, so that it can be removed.
@@ -38,9 +38,9 @@ pub type Blocked = BTreeMap<EndpointId, BTreeSet<EndpointId>>;
 pub enum LinkFault {
     /// Each message is lost with this probability.
     Loss(f64),
-    /// Each message arrives a second time with this probability, up to 50 ms later.
+    /// Each message is duplicated with this probability. The duplicate arrives up to 50 ms after the original.
     Duplication(f64),
-    /// Each message is held back with this probability, so that later messages overtake it.
+    /// Some messages are held back, so that later messages overtake them.
     Delay {
         /// The probability that a message is delayed.
         probability: f64,
@@ -74,16 +74,16 @@ pub struct Faults {
     link_faults: BTreeMap<FaultId, LinkFault>,
     next_id: u64,
     counts: FaultCounts,
-    /// The numbers of the messages that faults may affect. If a fault selects a message with any other number, the
-    /// message is spared.
+    /// The messages that faults may affect. All other messages are spared. A message is identified by its *selection
+    /// index*: its position in the sequence of all selected messages.
     eligible_messages: Kept,
-    /// How many times a fault has selected a message. Each selected message gets the current count as its number.
+    /// How many times a fault has selected a message. This count is also the next selection index.
     affected_count: u64,
     intervention: Option<Intervention>,
     pub(super) dropped: DroppedMessages,
-    /// A partition may drop a message in flight only if the message's ID is at least this value.
+    /// Partitions do not drop in-flight messages whose IDs are below this value.
     pub(super) first_droppable_id: u64,
-    /// The network clock's reading at time zero of the history. History timestamps are relative to this time.
+    /// The time at which the history begins, on the network's clock. History timestamps are relative to this time.
     pub(super) origin: Duration,
 }
 
@@ -119,8 +119,9 @@ impl Faults {
         self.counts
     }
 
-    /// Restricts faults to the messages whose numbers are in `kept`, and spares all other messages. Messages are
-    /// numbered from 0 in the order in which faults select them. A spared message gets a number too.
+    /// Lets faults affect only the messages whose selection indices are in `kept`, and spares all other messages. The
+    /// first message that any fault selects has index 0, the next has index 1, and so on. Spared messages have indices
+    /// too.
     pub fn keep(&mut self, kept: Kept) {
         self.eligible_messages = kept;
     }
@@ -131,8 +132,8 @@ impl Faults {
         self.intervention = Some(intervention);
     }
 
-    /// Returns the messages that were dropped while [interception](super::Net::intercept) was on. They are saved so
-    /// that the adversary (a nemesis that reacts to the traffic) can deliver them later.
+    /// Returns the saved copies of dropped messages. The network saves them while a nemesis
+    /// [intercepts](super::Net::intercept) the traffic, so that the nemesis can deliver them later.
     pub(crate) fn dropped(&mut self) -> &mut DroppedMessages {
         &mut self.dropped
     }
@@ -164,7 +165,8 @@ impl Faults {
         self.affected_count
     }
 
-    /// Assigns the next number to a message that a fault has selected. Returns whether that message is spared.
+    /// Assigns the next selection index to a message that a fault has just selected. Returns whether that message is
+    /// spared.
     fn should_spare_next(&mut self) -> bool {
         let index = self.affected_count;
         self.affected_count += 1;

@@ -68,7 +68,7 @@ impl InFlight {
         self.0.borrow().by_number.is_empty()
     }
 
-    /// Returns the messages in flight whose number is at least `number`.
+    /// Returns the messages in flight, starting at sequence number `number`.
     pub(crate) fn list_from(&self, number: u64) -> Vec<(u64, Message)> {
         let messages = self.0.borrow();
         let entries = messages.by_number.range(number..);
@@ -144,8 +144,8 @@ impl InFlight {
 
     /// Returns the earliest arrival time, ignoring messages that are held back.
     ///
-    /// If there is no arrival time but `dropped` is not empty, returns zero. The network then records the dropped
-    /// messages immediately.
+    /// If no message has an arrival time but some drops are still unrecorded, returns zero, so that the network records
+    /// those drops immediately.
     pub(super) fn next_due(&self) -> Option<Duration> {
         let messages = self.0.borrow();
         let next = messages.due.first().map(|(due, _)| *due);

@@ -4,17 +4,18 @@ use std::time::Duration;
 
 use super::{Fate, InFlight, Message, Net};
 
-/// The minimum latency between servers while an adversary is active. When a node sends the same kind of message to
-/// several peers at once, the adversary recognizes this as a broadcast only at the second message. The minimum latency
-/// keeps the first message in flight until then, so that the adversary can still intercept it.
+/// The minimum latency between servers while an adversary is active. When a server sends the same kind of message to
+/// several peers at once, the adversary does not recognize the broadcast until it sees the second message. The minimum
+/// latency keeps the first message in flight until then, so that the adversary can still intercept it.
 const INTERCEPT_DELAY: Duration = Duration::from_millis(2);
 
 impl Net {
-    /// Turns interception on or off. While it is on, a partition drops a message when the message arrives, not when it
-    /// is sent. The network also keeps the dropped messages, so that the adversary can deliver them late.
+    /// Turns interception on or off. While interception is on, the network checks for a partition when a message
+    /// arrives, instead of when the message is sent. The network also keeps any messages that it drops, so that the
+    /// adversary can deliver them late.
     ///
-    /// The first call permanently switches the network to *reordering mode*, in which messages between servers can
-    /// overtake each other.
+    /// The first call also sets `self.in_flight`, which permanently switches the network to *reordering mode*. In that
+    /// mode, messages between servers can overtake each other.
     pub(crate) fn intercept(&mut self, is_intercepting: bool) {
         self.is_intercepting = is_intercepting;
         self.in_flight.get_or_insert_default();
@@ -32,8 +33,8 @@ impl Net {
         }
     }
 
-    /// Removes the next message that is due by `now`, and returns it with its arrival time. The adversary's late
-    /// deliveries take precedence over the messages in `in_flight`.
+    /// Removes the next message that is due by `now`, and returns it with its arrival time. The adversary may have
+    /// scheduled dropped messages for late delivery. Those messages take precedence over the messages in `in_flight`.
     pub(super) fn take_due(
         &mut self,
         in_flight: &InFlight,

@@ -1,5 +1,5 @@
-//! Interventions, which test the suspected cause of an anomaly. A deterministic run is replayed with one change, to see
-//! whether the anomaly disappears.
+//! Defines *interventions*. To test the suspected cause of an anomaly, Eddy replays a deterministic run with one
+//! change, and checks whether the anomaly disappears. That change is an intervention.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use std::time::Duration;
 pub enum Intervention {
     /// Protects the message with this ID from all faults.
     Deliver(u64),
-    /// Suspends all faults during an inclusive interval. The fields are the interval's start and end, measured from the
-    /// beginning of the history.
+    /// Suspends all faults from a start time to an end time, inclusive. Both times are measured from the beginning of
+    /// the history.
     SuspendFaults(Duration, Duration),
 }

@@ -1,5 +1,6 @@
-//! The *journal* records the network's traffic. It always counts the messages. It can also keep send and receive events
-//! in memory, and write them to a file, the *message log*.
+//! The *journal* records the network's traffic. It always counts the messages. It can also record an event for each
+//! message that is sent or received. It keeps these events in memory, and can write them to a file called the *message
+//! log*.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -52,7 +53,7 @@ pub enum Recording {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counts {
-    /// The number of messages sent. This is also reported as the total number of messages.
+    /// The number of messages sent. The results report this number as both `send-count` and `msg-count`.
     pub sent: u64,
     /// The number of messages received.
     pub received: u64,
@@ -94,7 +95,7 @@ pub struct Journal {
     events: Vec<Event>,
     /// The name of every endpoint, indexed by its ID. A name stays here after its endpoint is removed from the network.
     names: Vec<Rc<str>>,
-    /// The time at which the history of operations begins, measured from the start of the network.
+    /// Time zero of the operation history, measured from the start of the network.
     pub(super) origin: Duration,
     /// The message log, if one is being written. The limit in `recording` applies only to `events`, not to the log.
     pub(super) log: Option<MessageLog>,
@@ -163,8 +164,7 @@ impl Journal {
         first_omitted_id.map_or(0, |id| self.all().sent - id)
     }
 
-    /// Closes the message log, if there is one. If an I/O error prevented the log from being written completely,
-    /// returns that error.
+    /// Closes the message log, if there is one. Returns the I/O error if writing the log failed.
     pub fn close_log(&mut self) -> Option<std::io::Error> {
         let log = self.log.take()?;
         log.close().err()
@@ -180,7 +180,7 @@ impl Journal {
         &self.names[endpoint.index()]
     }
 
-    /// Returns the time at which the history of operations begins, measured from the start of the network.
+    /// Returns time zero of the operation history, measured from the start of the network.
     pub fn origin(&self) -> Duration {
         self.origin
     }

@@ -35,7 +35,7 @@ impl FromStr for Distribution {
     }
 }
 
-/// The latency model for messages between servers: a mean and a distribution.
+/// The latency model for messages between servers (nodes and services). It consists of a mean and a distribution.
 #[derive(Clone, Copy, Debug)]
 pub struct Latency {
     mean_ms: u64,
@@ -68,12 +68,12 @@ impl Latency {
         }
     }
 
-    /// Creates a latency that is uniformly distributed in [0, 2 · mean), or constant if the mean is 0.
+    /// Creates a latency that is uniformly distributed in [0, 2 · mean). A mean of 0 gives a constant latency of 0.
     pub fn uniform(mean: Duration) -> Latency {
         Latency::with_distribution(mean, Distribution::Uniform)
     }
 
-    /// Creates an exponentially distributed latency, or a constant latency if the mean is 0.
+    /// Creates an exponentially distributed latency. A mean of 0 gives a constant latency of 0.
     pub fn exponential(mean: Duration) -> Latency {
         Latency::with_distribution(mean, Distribution::Exponential)
     }

@@ -114,7 +114,7 @@ pub struct ParsedLine<'a> {
     expecting = "a message {\"src\", \"dest\", \"body\"}"
 )]
 struct Envelope<'a> {
-    /// A node may set a message ID. The network ignores it and assigns a new ID.
+    /// An optional ID, which is unrelated to the body's `msg_id`. The network ignores this ID and assigns its own.
     #[serde(borrow, default, deserialize_with = "deserialize_as_some")]
     id: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -172,11 +172,11 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
     })
 }
 
-/// Escapes the control characters inside the line's JSON strings. Returns `None` if the strings contain no control
-/// characters.
+/// Returns a copy of `line` in which the control characters inside JSON strings are escaped. Returns `None` if there is
+/// nothing to escape.
 ///
-/// JSON forbids unescaped control characters, but Maelstrom accepts them, so Eddy must accept them too. Shell scripts
-/// and C programs often write an unescaped tab.
+/// JSON forbids unescaped control characters, but Maelstrom accepts them, so this harness must accept them too. Shell
+/// scripts and C programs often write an unescaped tab.
 pub fn with_escapes(line: &str) -> Option<String> {
     let (mut text, mut in_string, mut is_escaped) = (String::new(), false, false);
     let mut has_control_chars = false;

@@ -88,8 +88,9 @@ pub struct MessageLog {
     buffer: Vec<u8>,
     flushed_at: Duration,
     flush_interval: Duration,
-    /// The names of all endpoints as JSON strings.
+    /// The name of each endpoint (node, client or service), encoded as a JSON string.
     names: Vec<String>,
+    /// The first write error, if any.
     failure: Option<io::Error>,
     quota: Quota,
     /// The ID of the first message that did not fit into the quota.
@@ -120,7 +121,7 @@ impl MessageLog {
         }
     }
 
-    /// Makes the log flush every line at once, so that a reader can follow the log during the run.
+    /// Makes the log flush after every line, so that a reader can follow the log during the run.
     pub fn at_once(mut self) -> MessageLog {
         self.flush_interval = Duration::ZERO;
         self

@@ -10,10 +10,11 @@
 //! delivers the message.
 //!
 //! While the pump sleeps, nothing else reaches the endpoint. Even a client's request, which has no latency of its own,
-//! must wait. Eddy reproduces this behavior of Maelstrom because it affects metrics such as operation latency.
+//! must wait. This waiting affects metrics such as operation latency, so the network must reproduce it to match
+//! Maelstrom's results.
 //!
-//! Runs that need not match Maelstrom's metrics can use *reordering mode* ([`Net::reordering`]). Messages between
-//! servers then bypass the pumps, so that every delivery order is possible. See [`InFlight`].
+//! If the metrics need not match Maelstrom's, the network can run in *reordering mode* ([`Net::reordering`]). Messages
+//! between servers then bypass the pumps, so that every delivery order is possible. See [`InFlight`].
 
 mod adopted;
 mod backlog;
@@ -95,7 +96,7 @@ pub struct Net {
     /// Whether an *adversary* is active. An adversary is a nemesis that intercepts messages in flight. See
     /// [`Net::intercept`].
     is_intercepting: bool,
-    /// The number of bytes sent since the last measurement of the backlog (the total size of all queued messages).
+    /// The number of bytes sent since the network last measured the total size of all queued messages.
     unmeasured_bytes: usize,
 }
 
@@ -122,9 +123,9 @@ impl Net {
         }
     }
 
-    /// Switches to reordering mode, in which no message between servers waits behind another. The network clears
-    /// `in_flight`, and from then on uses it to hold the messages between servers. Through this shared handle, the
-    /// caller can list and control the messages.
+    /// Switches to reordering mode, in which messages between servers can overtake each other. The network clears
+    /// `in_flight`, and then stores these messages in it. `in_flight` is a shared handle, so the caller can keep a
+    /// clone to list and control the messages.
     pub fn reordering(self, in_flight: InFlight) -> Net {
         in_flight.clear();
         Net {
@@ -213,7 +214,8 @@ impl Net {
         self.faults = faults;
     }
 
-    /// Returns the journal. `origin` is the network time at which the history of client operations began.
+    /// Returns the journal. `origin` is the time at which the history of client operations began, measured from the
+    /// start of the network.
     pub fn into_journal(mut self, origin: Duration) -> Journal {
         self.take_journal(origin)
     }
@@ -252,8 +254,8 @@ impl Net {
         }
     }
 
-    /// Sends a message at time `now` and returns its ID. The message may be lost. `operation` is the history index of
-    /// the operation that sent the message, if any.
+    /// Sends a message at time `now` and returns the message's ID. The message may be lost. If a client sends the
+    /// message for an operation, `operation` is that operation's index in the history.
     pub fn send_for(
         &mut self,
         operation: Option<usize>,
@@ -369,7 +371,8 @@ impl Net {
         }
     }
 
-    /// Returns the time of the next arrival, assuming that nothing else is sent.
+    /// Returns the time of the next arrival, assuming that nothing else is sent. Returns `None` if no arrival is
+    /// scheduled.
     pub fn next_wake(&self) -> Option<Duration> {
         // Messages that have already arrived are due immediately.
         if !self.ready_messages.is_empty() {
@@ -377,6 +380,7 @@ impl Net {
         }
         let next_pump_wakeup = self.wakeups.peek().map(|Reverse((at, _))| *at);
         let next_in_flight_arrival = self.in_flight.as_ref().and_then(InFlight::next_due);
+        // A nemesis can schedule a late delivery of a message that a fault has dropped.
         let next_dropped_message_arrival = self.faults.borrow().dropped.next_due();
         [
             next_pump_wakeup,
@@ -429,7 +433,8 @@ impl Net {
                 Pump::Down | Pump::Gone => {
                     self.journal.log_fate(now, message.id, Fate::ReceiverDown);
                 }
-                // `at` is zero if the caller requested this delivery through `InFlight`. Such a message arrives now.
+                // The caller can force a delivery through `InFlight`. In that case `at` is zero, and the message
+                // arrives now.
                 _ => self.record_arrival(if at.is_zero() { now } else { at }, dest, message),
             }
         }

@@ -17,8 +17,8 @@ impl Net {
 
 const LATENCY: Duration = Duration::from_millis(100);
 
-/// Returns a network with a constant latency of 100 ms, and its endpoints: two nodes, a service and a client. The
-/// client is ready to receive messages.
+/// Returns a network and its endpoints: two nodes, a service and a client. The latency is always 100 ms. The client is
+/// ready to receive messages.
 fn net() -> (Net, [EndpointId; 4]) {
     let mut net = Net::new(Latency::constant(LATENCY), Seed(1), Recording::All);
     let ids = [
@@ -73,6 +73,7 @@ fn message_with_earliest_deadline_is_dequeued_first() {
     net.send(ms(0), n0, n1, "first".into());
     net.send(ms(50), n0, n1, "second".into());
     net.send(ms(60), client, n1, "client".into());
+    // The client's message has no latency, so its deadline (60 ms) is earlier than that of "second" (150 ms).
     assert_eq!(arrivals(&mut net, ms(100)), ["first", "client"]);
     assert_eq!(arrivals(&mut net, ms(150)), ["second"]);
 }
@@ -118,6 +119,7 @@ fn services_count_as_servers_and_clients_are_counted_separately() {
     net.send(ms(0), n0, service, "{}".into());
     net.send(ms(0), client, n0, "{}".into());
     arrivals(&mut net, ms(100));
+    // The argument is the number of client operations. One server message for four operations is 0.25 msgs/op.
     let stats = net.journal.to_edn(4).to_string();
     assert!(
         stats.contains(":servers {:msg-count 1, :msgs-per-op 0.25"),
@@ -186,6 +188,7 @@ fn removing_one_fault_leaves_the_other_faults_active() {
     faults.borrow_mut().remove(latency_fault);
     net.send(ms(0), n0, n1, "as usual".into());
     assert_eq!(arrivals(&mut net, ms(299)), [""; 0]);
+    // The last message has the normal latency, but it waits behind the slow message.
     assert_eq!(arrivals(&mut net, ms(300)), ["slow", "as usual"]);
     let counts = faults.borrow().counts();
     assert_eq!((counts.lost, counts.delayed), (1, 1));

@@ -29,12 +29,14 @@ enum Action {
         from: Json,
         to: Json,
         create_if_not_exists: bool,
-        /// Whether the error message for a failed comparison (code 22) puts `from` in quotes if it is a string.
+        /// Affects the error message of a failed comparison. If this flag is `true` and `from` is a string, the message
+        /// shows the string in quotes.
         quotes_strings: bool,
     },
 }
 
-/// The effect of a request: the response to send, and the value to write, if any. That value may equal the old value.
+/// The effect of a request: the response to send, and the value to write, if any. The value is `Some` even if the write
+/// leaves the key unchanged.
 pub(super) type Effect = (Json, Option<Json>);
 
 impl Request {
@@ -77,7 +79,7 @@ impl Request {
         self
     }
 
-    /// Returns the effect of the request, given the key's `current` value.
+    /// Returns the effect of the request. `current` is the key's value, or `None` if the key does not exist.
     pub fn apply(&self, current: Option<&Json>) -> Effect {
         match (&self.action, current) {
             (Action::Read, Some(value)) => (json!({ "type": "read_ok", "value": value }), None),

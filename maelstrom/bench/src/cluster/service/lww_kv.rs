@@ -16,13 +16,13 @@ use crate::seed::ChaCha8Rng;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Merges {
-    /// Every merge is lost, so the replicas never converge and a read may be stale at any time. This matches
-    /// Maelstrom's behavior. Its code computes a merge on every request, but applies the request to the state from
-    /// before the merge. The resulting state then overwrites the merged state.
+    /// Every merge is lost, so the replicas never converge and a read may be stale at any time. This matches Maelstrom,
+    /// which computes a merge on every request but applies the request to the unmerged state. The updated state then
+    /// overwrites the merged state.
     #[default]
     Lost,
     /// Merges are kept, so the replicas converge after a few requests. This seems to be what Maelstrom's code intends.
-    /// There is one exception: a merge is lost if its destination is the replica that serves the request.
+    /// However, a merge is still lost if its destination is the replica that serves the request.
     Kept,
 }
 
@@ -31,7 +31,7 @@ impl FromStr for Merges {
 
     fn from_str(name: &str) -> Result<Merges, String> {
         match name {
-            // "upstream" stands for the behavior of the original Maelstrom.
+            // "upstream" means "as in Maelstrom".
             "upstream" => Ok(Merges::Lost),
             "merging" => Ok(Merges::Kept),
             _ => Err("must be one of upstream, merging".to_owned()),

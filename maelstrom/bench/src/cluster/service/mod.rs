@@ -1,4 +1,4 @@
-//! Maelstrom's services: three key-value stores and a timestamp oracle, which nodes may use.
+//! The services that Maelstrom offers to nodes: three key-value stores and a timestamp oracle.
 //!
 //! Each service is a state machine that takes one request and returns one response. Queuing, latency and the
 //! `in_reply_to` field are left to the network. The same services therefore work for both real processes and simulated
@@ -41,8 +41,8 @@ pub const NAMES: [&str; 4] = ["lin-kv", "lin-tso", "lww-kv", "seq-kv"];
 /// The service configuration for a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ServiceOptions {
-    /// Whether `lww-kv` keeps or loses the result when it merges its two replicas. By default the result is lost, as in
-    /// Maelstrom.
+    /// What `lww-kv` does with the merged state after it merges its two replicas. By default it discards that state, as
+    /// Maelstrom does, so the replicas never converge.
     pub lww_kv: Merges,
 }
 

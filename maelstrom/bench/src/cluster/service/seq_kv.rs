@@ -2,14 +2,14 @@
 //! same sequence of states, but each requester may lag behind.
 //!
 //! The store's states are numbered, starting with the empty state 0. A requester's *index* is the number of the last
-//! state that it saw. The store evaluates the requester's next request on a random state, from that index up to the
-//! newest state. If the request would change the chosen state, the store discards the result, applies the request to
-//! the newest state instead, and so creates a new state. All changes therefore have a total order, and a requester sees
-//! its own changes.
+//! state that it saw. For each request, the store picks a random state between the requester's index and the newest
+//! state, and evaluates the request in that state. If the request would change that state, the store discards the
+//! result. It applies the request to the newest state instead, which creates a new state. All changes therefore have a
+//! total order, and a requester sees its own changes.
 //!
-//! Maelstrom keeps only the newest [`RETAINED_STATES`] states, in a ring buffer, and this store behaves the same way. A
-//! request for a discarded state gets the newer state that now occupies the same slot. A requester whose index points
-//! to a discarded state may therefore see a recent state first, and an older state afterward.
+//! Maelstrom keeps only the newest [`RETAINED_STATES`] states, in a ring buffer, and this store behaves the same way.
+//! If the store picks a state that has been discarded, it uses the newer state that now occupies the same slot. A
+//! requester that lags far behind may therefore see a recent state first, and an older state afterward.
 //!
 //! The states are not stored as separate copies. Instead, each key has a list of *versions*: the values that the key
 //! has in the retained states. A request takes O(log n) time for n keys.
@@ -29,13 +29,13 @@ pub const RETAINED_STATES: u64 = 32;
 /// The sequentially consistent store.
 #[derive(Clone, Debug, Default)]
 pub struct SeqKv {
-    /// The number of the newest state, which equals the number of requests that created a state.
+    /// The number of the newest state. It starts at 0 and increases by 1 with each new state.
     pub(super) newest_state: u64,
     /// The versions of each key, oldest first. A version is a pair `(state, value)`, where `state` is the number of the
-    /// state that wrote the value.
+    /// state that the write created.
     versions: BTreeMap<Key, VecDeque<(u64, Json)>>,
-    /// The key that each retained state wrote, or `None` if the state wrote nothing. The entries are in state order,
-    /// and the oldest retained state has no entry.
+    /// One entry for each retained state except the oldest, in order. The entry is the key that was written when the
+    /// state was created, or `None` if nothing was written.
     written_keys: VecDeque<Option<Key>>,
     /// The index of each requester. A requester without an entry has index 0.
     requester_indices: BTreeMap<String, u64>,
@@ -100,7 +100,7 @@ impl SeqKv {
         if let Some(Some(key)) = self.written_keys.pop_front() {
             let oldest_state = self.newest_state + 1 - RETAINED_STATES;
             let versions = self.versions.get_mut(&key);
-            let versions = versions.expect("a key that was assigned has versions");
+            let versions = versions.expect("a key that was written has versions");
             while versions
                 .get(1)
                 .is_some_and(|(writing_state, _)| *writing_state <= oldest_state)

@@ -61,8 +61,9 @@ impl<S: Service + Default> TestClient<S> {
 }
 
 impl TestClient<LwwKv> {
-    /// Creates a client of an `lww-kv` whose two replicas merge their data. The default `lww-kv` discards the result of
-    /// every merge, as Maelstrom's does, so its replicas never converge.
+    /// Creates a client for a variant of `lww-kv` in which the two replicas converge. In `lww-kv`, each request
+    /// triggers a merge of one replica into another. By default, as in Maelstrom, the merged data is then discarded.
+    /// This variant keeps it.
     fn with_merges(seed: u64) -> TestClient<LwwKv> {
         TestClient {
             service: LwwKv::new(Merges::Kept),
@@ -195,14 +196,15 @@ fn lww_kv_cas_never_creates_a_key() {
 fn lww_kv_replicas_never_converge() {
     for seed in 0..50 {
         let mut kv = TestClient::<LwwKv>::new(seed);
-        // Each write goes to one of two replicas at random. Write often enough that both replicas have a value.
+        // Each write goes to one of two replicas at random. After 20 writes, both replicas almost certainly have a
+        // value.
         for value in 0..20 {
             kv.write("n0", "k", value);
         }
         let first_values: BTreeSet<_> = (0..100).map(|_| kv.read("n0", "k").as_u64()).collect();
         let later_values: BTreeSet<_> = (0..100).map(|_| kv.read("n0", "k").as_u64()).collect();
-        assert_eq!(first_values.len(), 2, "one value of each replica");
-        assert_eq!(first_values, later_values, "no merge changes them");
+        assert_eq!(first_values.len(), 2, "one value per replica");
+        assert_eq!(first_values, later_values, "the replicas never change");
     }
 }
 
@@ -226,8 +228,8 @@ fn lww_kv_merge_can_lose_an_acknowledged_write() {
 
 #[test]
 fn lww_kv_first_write_is_visible_only_on_the_replica_that_served_it() {
-    // The store is empty before the write, so the write's merge has no effect. The read sees the value if and only if
-    // the same replica serves both requests.
+    // The write triggers a merge, but that merge has no effect because the store is still empty. The read sees the
+    // value if and only if the same replica serves both requests.
     for seed in 0..200 {
         for mut kv in [TestClient::new(seed), TestClient::with_merges(seed)] {
             // Predict the service's random choices with an identical generator. For each request, the service samples

@@ -68,8 +68,8 @@ pub enum Command {
         /// The node.
         node: String,
     },
-    /// Cuts the links between nodes of different groups, in addition to any existing cuts. Nodes that are in no group
-    /// are unaffected.
+    /// Partitions the network by cutting the links between groups of nodes. Earlier cuts stay in effect. Nodes that are
+    /// in no group are unaffected.
     Cut {
         /// The groups.
         groups: Vec<Vec<String>>,
@@ -144,8 +144,8 @@ pub enum Command {
 pub enum MessageName {
     /// The message that has this number in the run's message log. The message must be in flight.
     Number(u64),
-    /// The nth message from one server to another. Message numbers differ between runs, but this form also works in
-    /// other runs. If the message has not been sent yet, the command takes effect when the message is sent.
+    /// The nth message from one server to another. Unlike a `Number`, this form stays meaningful from one run to the
+    /// next. If the message has not been sent yet, the command takes effect when the message is sent.
     OnLink {
         /// The sender.
         from: String,

@@ -1,4 +1,5 @@
-//! Schedules, which are lists of timed commands, and their file format.
+//! Defines schedules and their file format. A *schedule* lists commands, and the time at which a run must execute each
+//! one. For example, a command can kill a node or drop a message.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -20,8 +21,8 @@ pub struct ScheduledCommand {
 impl ScheduledCommand {
     /// Formats the command as a line of a schedule, without the line break.
     pub fn to_line(&self) -> String {
-        // Round to microseconds, because commands from the interactive web page have microsecond timestamps. A coarser
-        // time would not replay exactly.
+        // Keep microsecond precision. A user can issue commands from a web page, and those commands have microsecond
+        // timestamps. With less precision, they would not replay exactly.
         let at = (self.at.as_secs_f64() * 1e6).round() / 1e6;
         let command = serde_json::to_string(&self.command).expect("a command is plain data");
         format!("{{\"at\":{at},{}", &command[1..])
@@ -31,6 +32,7 @@ impl ScheduledCommand {
         let mut entry: Json = serde_json::from_str(line).map_err(|error| error.to_string())?;
         let fields = entry.as_object_mut().ok_or("expected an object")?;
         let at = fields.remove("at").unwrap_or_default();
+        // `SECONDS_OR_RUNS` is the largest number of seconds that a user may enter. (It also limits numbers of runs.)
         let at = at
             .as_f64()
             .filter(|at| *at <= SECONDS_OR_RUNS.get() as f64)
@@ -49,15 +51,17 @@ impl ScheduledCommand {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Schedule {
     commands: VecDeque<ScheduledCommand>,
+    /// Whether the run delivers messages as Maelstrom does. See `on_maelstrom_network`.
     is_on_maelstrom_network: bool,
 }
 
 impl Schedule {
-    /// Creates a schedule from a list of commands. `Hold` and `Drop` commands are moved to time 0.
+    /// Creates a schedule from a list of commands. Commands that hold or drop a message are moved to time 0, so that
+    /// they are in place before the message is sent.
     pub fn new(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
         // `Hold` and `Drop` each act on a specific message. A replay may send that message earlier than the original
-        // run did, so the command could come too late. These commands are therefore registered at time 0, and take
-        // effect when the message is sent.
+        // run did, so a command that kept its original time could come too late. At time 0, the command is only
+        // registered. It takes effect when the message is sent.
         let commands = commands
             .into_iter()
             .map(|scheduled| match scheduled.command {
@@ -88,9 +92,10 @@ impl Schedule {
         }
     }
 
-    /// Makes the run deliver messages as Maelstrom does: one at a time per receiver. By default, a run with a schedule
-    /// delivers each message independently. Use this method to get metrics that are comparable with the metrics of an
-    /// ordinary run, which has no schedule.
+    /// Makes the run deliver messages as Maelstrom does: one at a time per receiver.
+    ///
+    /// A run without a schedule already does this, but a run with a schedule normally delivers each message
+    /// independently. Use this method to compare the metrics of two such runs.
     ///
     /// # Errors
     ///

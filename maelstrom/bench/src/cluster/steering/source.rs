@@ -16,16 +16,17 @@ pub trait Steering {
     /// Returns the due time of the next command, if known.
     fn next_at(&self) -> Option<Duration>;
 
-    /// Returns whether a user enters the commands interactively. An interactive run continues even if a node exits.
-    /// Also, Ctrl-C acts like [`Command::Stop`] in an interactive run: it ends the main phase, in which clients send
-    /// requests.
+    /// Returns whether a user enters the commands interactively. An interactive run continues even if a node exits. In
+    /// such a run, Ctrl-C acts like [`Command::Stop`], which ends the workload's main phase.
     fn is_interactive(&self) -> bool {
         false
     }
 
-    /// Returns whether this source needs to hold, drop or deliver individual messages between servers. If true, the
-    /// network delivers each message independently of the others. If false, the network delivers messages in the same
-    /// order as Maelstrom does.
+    /// Returns whether this source needs to hold back, drop or deliver individual messages between servers (nodes and
+    /// services).
+    ///
+    /// If `true`, the network gives each message its own arrival time. If `false`, the network works like Maelstrom's:
+    /// each recipient gets one message at a time, so a slow message can delay other messages.
     fn controls_messages(&self) -> bool {
         true
     }
@@ -58,8 +59,10 @@ pub enum Response {
 pub struct InteractiveSteering(Receiver<IssuedCommand>);
 
 impl InteractiveSteering {
-    /// Creates the source, and a `Sender` for passing commands to it. The run does not wake up by itself when a command
-    /// arrives. After each send, the caller must therefore wake the `Host`, which runs the nodes.
+    /// Creates the source, and a `Sender` for passing commands to it.
+    ///
+    /// The run may be blocked on the `Host`, which runs the node programs, and a new command does not unblock it. The
+    /// caller must therefore wake the `Host` after sending each command.
     pub fn new() -> (Sender<IssuedCommand>, InteractiveSteering) {
         let (sender, receiver) = channel();
         (sender, InteractiveSteering(receiver))

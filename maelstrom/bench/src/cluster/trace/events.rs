@@ -1,4 +1,5 @@
-//! Parses `messages.jsonl`, the log that records each message and its *fate*: whether it was received, lost and so on.
+//! Parses `messages.jsonl`, the log that records each message and its *fate*. For example, a message may be received or
+//! lost.
 
 use std::borrow::Cow;
 
@@ -7,8 +8,9 @@ use serde_json::value::RawValue;
 
 use crate::net::Fate;
 
-/// An event in the log, written as a JSON array. A send is `[time, message ID, sender, receiver, operation, body]`. Any
-/// other event is `[time, message ID, fate]`, where a missing fate means `received`.
+/// The JSON array that represents one event in the log. When a message is sent, the array is
+/// `[time, message ID, sender, receiver, operation, body]`. For any other event, it is `[time, message ID, fate]`. The
+/// fate defaults to `received`.
 #[derive(Deserialize)]
 struct Line<'a>(
     i64,
@@ -19,7 +21,7 @@ struct Line<'a>(
     #[serde(borrow, default)] Option<&'a RawValue>,
 );
 
-/// The log line that records when the run's history of client operations began.
+/// A special log line. It holds the time at which the history of client operations began.
 #[derive(Deserialize)]
 struct Origin {
     origin: i64,
@@ -45,7 +47,7 @@ pub enum MessageEvent<'a> {
         /// The body.
         body: &'a str,
     },
-    /// A message was received or dropped. This variant is also used when the network duplicates a message.
+    /// A message was received, dropped or duplicated. A duplicated message has not really ended: it is still in flight.
     Ended {
         /// The time.
         at: i64,

@@ -1,8 +1,8 @@
 //! Computes *fault intervals*. An interval lasts from the injection of a fault until the nemesis *repairs* the fault,
 //! for example by healing a partition or restarting a node.
 //!
-//! [`Faults`] builds the intervals from the nemesis's history entries, one entry at a time, during or after a run. All
-//! other code uses the intervals instead of parsing the entries.
+//! [`Faults`] builds the intervals from the nemesis's entries in the history. It processes one entry at a time, so it
+//! also works while a run is in progress. Other modules use the intervals, and never parse these entries themselves.
 //!
 //! The nemesis records each action in two entries: a *request* followed by a *result*.
 
@@ -26,7 +26,8 @@ const IRREGULAR_KINDS: [FaultKind; 4] = [
     ("slow nodes", "slow", "recover-speed"),
 ];
 
-/// The name of a fault kind, the operation (Jepsen's `:f`) that starts such a fault, and the operation that repairs it.
+/// A tuple of three names: the fault kind, the operation (Jepsen's `:f`) that starts the fault, and the operation that
+/// repairs the fault.
 type FaultKind = (&'static str, &'static str, &'static str);
 
 /// The built-in fault kinds and their colors in plots. Plot legends list the kinds in this order, followed by any
@@ -58,7 +59,7 @@ pub struct FaultInterval {
     pub to: Duration,
     /// The fault's effect as the history records it, such as `{"n1" :killed}`.
     pub effect: Value,
-    /// The nodes that the fault affected directly, or empty if it affected the whole network.
+    /// The nodes that the fault affected directly. The list is empty if the fault affected the whole network.
     pub nodes: Vec<String>,
     /// For a partition, maps each node to the nodes that it could not receive messages from. Empty for other faults.
     pub blocked: BTreeMap<String, BTreeSet<String>>,
@@ -68,7 +69,7 @@ pub struct FaultInterval {
 }
 
 impl FaultInterval {
-    /// Returns whether the fault was active at any time between `from` and `to`.
+    /// Returns whether the fault was active at some point between `from` and `to`.
     pub fn overlaps(&self, from: Duration, to: Duration) -> bool {
         self.from <= to && from <= self.to
     }
@@ -109,11 +110,10 @@ impl FaultInterval {
 /// The faults of a run so far.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
-    /// The intervals that later entries can still change. These belong to active faults, and to faults that were just
-    /// repaired.
+    /// The intervals that may still change, because their fault is still active or was only just repaired.
     changeable: Vec<FaultInterval>,
-    /// The intervals that can no longer change. They are kept separately so that the cost of processing an entry does
-    /// not grow with the length of the run.
+    /// The intervals that can no longer change. Keeping them out of `changeable` keeps that list short, so processing
+    /// an entry does not get slower as the run goes on.
     finalized: Vec<FaultInterval>,
     /// The operation name (`:f`) and history index of the request that is waiting for its result, if any.
     pending_request: Option<(String, usize)>,
@@ -175,8 +175,8 @@ impl Faults {
         }
     }
 
-    /// Processes an entry that repairs the fault `name`. If `entry` is a result, `request_index` is the index of the
-    /// matching request entry. If `entry` is itself the request, `request_index` is `None`.
+    /// Processes an entry that repairs a fault of kind `name`. If `entry` is a result, `request_index` is the index of
+    /// the matching request. If `entry` is itself the request, `request_index` is `None`.
     fn end_fault(&mut self, name: &str, entry: &Operation, request_index: Option<usize>) {
         // Kills and pauses end separately for each node, because one node can be restarted or resumed while others are
         // still stopped.
@@ -196,7 +196,8 @@ impl Faults {
                 return;
             }
         }
-        // The request entry ends the active faults provisionally. The result entry then sets their final end time.
+        // This code runs twice per repair. The request entry gives the active faults a provisional end time, and the
+        // result entry then replaces it with the final end time.
         let faults = self
             .changeable
             .iter_mut()
@@ -237,7 +238,8 @@ impl Faults {
             .filter(|fault| fault.repair.is_none())
     }
 
-    /// Returns all intervals so far, sorted by kind and then by time. The intervals of active faults end at `end`.
+    /// Returns all intervals so far, sorted by kind and then by time. If a fault is still active, its interval ends at
+    /// `end`.
     pub fn intervals(mut self, end: Duration) -> Vec<FaultInterval> {
         self.finalized.append(&mut self.changeable);
         for fault in &mut self.finalized {
@@ -259,8 +261,8 @@ pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
     faults.intervals(end)
 }
 
-/// Returns the nodes that a fault affects. `record` is the value of the fault's history entry. It maps each node to its
-/// new state, as in `{"n1" :killed}`.
+/// Returns the nodes that a fault affects. `record` is the value of the fault's history entry. That value maps each
+/// node to its new state, as in `{"n1" :killed}`.
 fn affected_nodes(record: &Value) -> Vec<String> {
     let names = record.as_map().into_iter().flatten();
     let names: Vec<String> = names.filter_map(|(node, _)| node_name(node)).collect();
@@ -297,9 +299,9 @@ fn sorted_names<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> 
     names
 }
 
-/// Describes a partition by grouping the nodes that are cut off from the same senders. Two groups that are cut off from
-/// each other are written as in `n0, n1 | n2`. Any other partition is written as in `n1 without n2`, which means that
-/// n1 cannot receive from n2.
+/// Describes a partition. If two groups of nodes are cut off from each other, the description has the form
+/// `n2 | n0, n1`. For any other partition, it has the form `n1 without n2`, which means that n1 cannot receive messages
+/// from n2. Nodes that are cut off from the same senders are listed together.
 fn describe_partition(blocked: &BTreeMap<String, BTreeSet<String>>) -> String {
     let mut groups: BTreeMap<Vec<String>, Vec<String>> = BTreeMap::new();
     for (receiver, senders) in blocked {

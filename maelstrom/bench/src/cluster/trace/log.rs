@@ -22,8 +22,8 @@ const VERSION: u64 = 1;
 /// state, and are recorded as [`NodeState`](super::NodeState) values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogLine {
-    /// When the line was written, in microseconds since the history began. The time is negative while the nodes are
-    /// starting, because the history begins after that.
+    /// When the line was written, in microseconds since the history began. The history begins once the nodes have
+    /// started, so lines from their startup have negative times.
     pub at_us: i64,
     /// The ID of the first message that was sent after this line was written. If the line and some messages have the
     /// same timestamp, this ID tells which came first.
@@ -57,14 +57,14 @@ pub struct Log {
 }
 
 impl Log {
-    /// Reads `logs.jsonl`. Ignores the last line if it is incomplete, as it can be if the run was killed.
+    /// Reads `logs.jsonl`. Ignores an incomplete last line, which a killed run can leave behind.
     ///
     /// # Errors
     ///
     /// Returns an error if the file cannot be read or has a newer format version.
     pub fn read(file: impl BufRead) -> Result<Log> {
         let mut lines = Vec::new();
-        // The closure returns the size of each line's text, which counts toward the size limit (the quota).
+        // `Quota::LOG` is the size limit. The closure returns the number of bytes that count toward this limit.
         let quota = versioned::read(file, "logs", VERSION, Quota::LOG, |line| {
             let (at_us, next_message, node, text): (_, _, _, String) = serde_json::from_str(line)?;
             let bytes = text.len();

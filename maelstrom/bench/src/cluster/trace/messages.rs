@@ -2,8 +2,8 @@
 //! operation that caused it.
 //!
 //! A table has two possible sources: a run's message log (a file), or the network's in-memory `Journal`. The log can be
-//! read all at once, or line by line during the run. It records which operation each client request belongs to. A reply
-//! belongs to the same operation as its request.
+//! read all at once, or line by line during the run. The log records which operation each client request belongs to. A
+//! reply belongs to the same operation as its request.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -38,7 +38,7 @@ pub struct MessageRow {
     pub sent_us: i64,
     /// The time at which the message was first received, or `None` if it was never received.
     pub received_us: Option<i64>,
-    /// The time at which the message was received or dropped, or `None` if it was still in flight at the end.
+    /// The time at which the message was received or dropped, or `None` if it was still in flight when the run ended.
     pub ended_us: Option<i64>,
     /// The sender, as an index into the table's `endpoints`.
     pub src: usize,
@@ -64,7 +64,7 @@ type RequestIndex = foldhash::HashMap<(usize, usize, u64), usize>;
 /// The messages of a run.
 #[derive(Debug, Default)]
 pub struct MessageTable {
-    /// The names of the endpoints.
+    /// The names of the *endpoints*: the nodes, services and clients.
     pub endpoints: Vec<String>,
     /// The names of the message types.
     pub kinds: Vec<String>,
@@ -94,8 +94,8 @@ struct BodyHeader<'a> {
 }
 
 impl MessageTable {
-    /// Reads the message log of a run. Stops early if the log exceeds the limit on the number of messages or on their
-    /// total size. Ignores an incomplete last line, which a killed run can leave behind.
+    /// Reads the message log of a run. Stops early if the log has too many messages, or if their total size is too
+    /// large. Ignores an incomplete last line, which a killed run can leave behind.
     ///
     /// # Errors
     ///
@@ -150,7 +150,7 @@ impl MessageTable {
     }
 
     /// Returns whether the table lacks the last messages of the run. That happens if the log reaches its size limit or
-    /// ends in the middle of a line. In that case, a message may have been sent even though it is not in the table.
+    /// ends in the middle of a line.
     pub fn is_truncated(&self) -> bool {
         self.is_truncated
     }
@@ -277,7 +277,7 @@ impl MessageTable {
         [row.src, row.dest].map(|end| self.endpoints[end].as_str())
     }
 
-    /// Explains why a message did not arrive. The result is a phrase that can be embedded in a sentence.
+    /// Describes the fate of a message that did not arrive. The result is a phrase that can be embedded in a sentence.
     pub fn fate(&self, row: &MessageRow) -> String {
         match row.fate {
             Some(Fate::Partitioned) => "a partition dropped the message".to_owned(),
@@ -293,8 +293,8 @@ impl MessageTable {
         row.src != row.dest && roles.all(|role| role != EndpointRole::Client)
     }
 
-    /// Returns two maps whose keys are the history's client process numbers. The first map gives the name of the
-    /// process's own endpoint, such as `c3`. The second map gives the last node that the process contacted.
+    /// Returns two maps, both keyed by the number of a client process in the history. The first map gives the process's
+    /// endpoint name, such as `c3`. The second map gives the last node that the process contacted.
     pub fn endpoints_by_process(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
         let (mut endpoints_by_process, rows) = (BTreeMap::new(), self.rows.iter());
@@ -324,7 +324,7 @@ impl MessageTable {
     }
 }
 
-/// The role of an endpoint. Diagrams and lists show the roles in the order of these variants.
+/// The role of an endpoint. Diagrams and lists sort endpoints by role, in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EndpointRole {
     /// A node under test.

@@ -78,8 +78,8 @@ impl StateUpdate {
     /// Applies this update to `latest`, the node's previous state. Returns the update to store, which may differ from
     /// `self`.
     ///
-    /// A node's first report is always stored as a full state. Later, a full state is converted to a change if the
-    /// state is large and nothing was removed from it.
+    /// A node's first report is always stored as a full state. After that, a large full state is stored as a change,
+    /// provided that it only adds to or updates the previous state.
     pub(crate) fn compact(self, latest: &mut LatestState) -> StateUpdate {
         let is_first = latest.as_str().is_empty();
         let change = match self {
@@ -114,7 +114,7 @@ pub struct StateReport {
     pub update: StateUpdate,
 }
 
-/// The raw fields of a line: the time, the node, either the full state or `"+="`, and the change that follows `"+="`.
+/// The raw fields of a line, which is either `[time, node, state]` or `[time, node, "+=", change]`.
 #[derive(Deserialize)]
 struct Line<'a>(
     i64,
@@ -183,8 +183,8 @@ impl StateLog {
         }
     }
 
-    /// Reads `states.jsonl`. Ignores the remaining reports once their number or total size exceeds `Quota::STATES`.
-    /// Also ignores an incomplete last line, which is left behind if the run is killed.
+    /// Reads `states.jsonl`. `Quota::STATES` limits the number and total size of the reports, and any reports beyond
+    /// the limit are ignored. An incomplete last line is also ignored, because a killed run can leave one behind.
     ///
     /// # Errors
     ///

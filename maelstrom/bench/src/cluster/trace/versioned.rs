@@ -17,13 +17,13 @@ pub(super) fn header(version: u64) -> String {
     format!("{{\"version\":{version}}}")
 }
 
-/// Reads a file, and passes each line after the header to `parse_entry`. That closure returns the size of the parsed
+/// Reads a file, and calls `parse_entry` on every line except the header. `parse_entry` returns the size of the parsed
 /// entry in bytes.
 ///
-/// `quota` limits the number and the total size of the entries, and reading stops early if the quota runs out. The
-/// function returns the unused part of the quota. An incomplete last line is ignored.
+/// `quota` limits the number and the total size of the entries, and reading stops early if the quota runs out. `read`
+/// returns the unused part of the quota. An incomplete last line is ignored.
 ///
-/// `plural_noun` is what error messages call the entries, such as "states".
+/// Error messages refer to the entries by `plural_noun`, such as "states".
 ///
 /// # Errors
 ///

@@ -9,11 +9,11 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::Workload;
 
-/// The history key that marks a request to an isolated node. The *adversary*, a nemesis that attacks the leader,
-/// isolates a node and then sends it such requests. A correct node may leave them unanswered.
+/// An operation has a field with this name if its request was deliberately sent to an isolated node. A correct node may
+/// leave such a request unanswered. These requests come from the *adversary*, a nemesis that attacks the leader.
 pub(crate) const TO_ISOLATED_NODE: &str = "isolated?";
 
-/// The reasons, if any, why a history is too weak to support a verdict of `valid`.
+/// The result of the check: a list of problems. Any problem makes the history too weak to support a verdict of `valid`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct EvidenceAnalysis {
@@ -65,8 +65,8 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
             counts.total()
         ));
     }
-    // The final phase consists of the reads after all faults have ended. Only these reads can reveal lost data, so at
-    // least one of them must succeed.
+    // In the final phase, all faults have ended and the clients perform final reads. Only these reads can reveal lost
+    // data, so at least one of them must succeed.
     let final_counts = count_outcomes(history, Operation::is_final);
     if final_counts.total() > 0 && final_counts.ok == 0 {
         problems.push(format!(

@@ -1,4 +1,4 @@
-//! Rewrites a checker's explanation to name clients and their nodes instead of Jepsen processes.
+//! Rewrites a checker's explanation so that it refers to clients and their nodes instead of Jepsen processes.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +8,9 @@ use crate::workload::Settings;
 /// Maps process numbers to client names.
 pub(super) type ClientNames = BTreeMap<u64, String>;
 
-/// Replaces the word "process" in `text` with "client", to match the diagrams of the run. The first time that a line
-/// mentions a client, this function also adds the node that the client sends its requests to. For example, `process 3`
-/// becomes `client 3 on n1`.
+/// Replaces the word "process" in `text` with "client", to match the diagrams of the run. Each client sends its
+/// requests to one node, and this function adds that node to the client's first mention on each line. For example,
+/// `process 3` becomes `client 3 on n1`.
 ///
 /// The node is omitted if the text already names it, or if `settings` lists no nodes. It is also omitted after a
 /// plural, as in `clients 3 and 4`.

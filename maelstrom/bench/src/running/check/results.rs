@@ -34,17 +34,17 @@ pub struct Results {
     stats: StatsAnalysis,
     availability: AvailabilityAnalysis,
     exceptions: ExceptionsAnalysis,
+    /// The result of checking that the history contains enough evidence for a meaningful verdict.
     evidence: EvidenceAnalysis,
-    /// Sentences about the causes of a failure. They are added after the checkers have run, and follow the checkers'
-    /// reports.
+    /// Extra sentences about the causes of a failure. They are printed after the checkers' reports.
     extra_sentences: Vec<String>,
     /// The *diagnosis*, which explains the run's anomaly in terms of the recorded messages and faults. `None` if there
     /// is no diagnosis.
     pub(crate) diagnosis: Option<Explanation>,
-    /// Whether `diagnosis` was tested by replaying the run. Such a diagnosis should be kept, because a new diagnosis
-    /// from the recorded data alone would contain less information.
+    /// Whether `diagnosis` was tested by replaying the run. If so, callers should reuse it, because a diagnosis that is
+    /// recomputed without replays contains less information.
     pub(crate) is_explanation_tested: bool,
-    /// If the run failed, the last lines that the involved nodes logged before the failure.
+    /// The last log lines of the nodes that were involved in the failure. Empty if the run did not fail.
     pub(crate) log_excerpt: Vec<LogLine>,
     /// The client name (such as `c7`) of each process, if the message log provides the names.
     clients: ClientNames,
@@ -70,7 +70,7 @@ pub fn check(
 ) -> Results {
     let mut stats = stats::check(history);
     // The *adversary* is a nemesis that can make even a correct cluster unavailable most of the time. If it was active,
-    // one successful operation is enough.
+    // the `stats` checker requires only one successful operation in the whole run.
     if !adversary_moves(history).is_empty() {
         stats = stats.accepting_any_success();
     }
@@ -119,8 +119,9 @@ impl Results {
         self.interrupted_at.is_some()
     }
 
-    /// Appends sentences to the checkers' reports. Use this for information that no checker has, such as which nodes a
-    /// lost value reached. The sentences are ignored if the run was interrupted and no anomaly was proven.
+    /// Appends sentences to the checkers' reports. Use this for information that no checker has, such as the list of
+    /// nodes that received a lost value. The sentences are ignored if the run was interrupted and no anomaly was
+    /// proven.
     pub fn explain_further(&mut self, sentences: Option<String>) {
         if self.uses_findings_of(&*self.workload) {
             self.extra_sentences.extend(sentences);
@@ -163,15 +164,17 @@ impl Results {
         self.diagnosis.as_ref()
     }
 
-    /// Returns the last lines that the involved nodes logged before the failure, in chronological order.
+    /// Returns the last log lines before the run's failure, in chronological order. They come from the nodes that were
+    /// involved in the failure.
     #[doc(hidden)]
     pub fn log_excerpt(&self) -> &[LogLine] {
         &self.log_excerpt
     }
 
-    /// Returns the verdict of the run, which is the worst verdict of any checker.
+    /// Returns the verdict of the run. For an uninterrupted run, this is normally the worst verdict of any checker.
     pub fn verdict(&self) -> Verdict {
-        // `aborts_run` means that Maelstrom's whole analysis would crash on this history.
+        // If Maelstrom's whole analysis would crash on this history, the verdict is unknown, regardless of the other
+        // checkers.
         if self.workload.aborts_run() {
             return Verdict::Unknown;
         }
@@ -238,8 +241,8 @@ impl Results {
         ]
     }
 
-    /// Returns the results map. To get the format of `results.edn`, with keys in Maelstrom's order, format `self` with
-    /// `{:#}` instead.
+    /// Returns the results map. To get the text of `results.edn`, which has the keys in Maelstrom's order, use
+    /// `format!("{results:#}")` instead.
     pub fn to_edn(&self) -> Value {
         Value::map(self.entries())
     }
@@ -300,12 +303,12 @@ impl Results {
         parts.reduce(|all, part| all + "\n" + &part)
     }
 
-    /// Returns the checkers' reports like `reasons`, but does not mention an interruption. Use this for a run that is
-    /// still in progress.
+    /// Returns the same text as `reasons`, without the line about an interruption. Use this for a run that is still in
+    /// progress.
     #[doc(hidden)]
     pub fn reasons_so_far(&self) -> Option<String> {
         let mut sections = self.sections();
-        // The `stats` checker reports any kind of request that never succeeded. If there is no better explanation, such
+        // The `stats` checker reports each request type that never succeeded. If there is no better explanation, such
         // requests are the likely cause of the workload's failure, so put the `stats` report first.
         if !self.workload.proves_anomaly()
             && !self.workload.aborts_run()
@@ -334,14 +337,13 @@ impl Results {
             .then(|| add_node_names(&parts.join("\n"), &self.settings, &self.clients))
     }
 
-    /// Returns the remarks of the workload's checker, which are relevant regardless of the verdict.
+    /// Returns the *remarks* of the workload's checker: notes for the user that apply regardless of the verdict.
     pub fn remarks(&self) -> Vec<String> {
         self.workload.remarks()
     }
 
-    /// Returns the kinds of failure. These are the names of the anomalies that the workload's checker found. If it
-    /// found no anomaly, they are the names of the checkers whose verdict is `invalid`. The set is empty if the run's
-    /// verdict is not `invalid`.
+    /// Returns the names of the anomalies that the workload's checker found. If there are none, returns the names of
+    /// the checkers whose verdict is `invalid`. The set is empty if the run's verdict is not `invalid`.
     pub fn failures(&self) -> BTreeSet<String> {
         let failures = self.workload_failures();
         if !failures.is_empty() || self.verdict() != Verdict::Invalid {
@@ -377,7 +379,8 @@ impl Results {
         self.with_node_names(self.workload.findings(), |finding| &mut finding.text)
     }
 
-    /// Returns the workload checker's counterexamples as structured data.
+    /// Returns the counterexamples that the workload's checker found. Each is a set of operations whose results
+    /// contradict each other.
     pub fn contradictions(&self) -> Vec<Contradiction> {
         self.with_node_names(self.workload.contradictions(), |contradiction| {
             &mut contradiction.text
@@ -394,8 +397,8 @@ impl Results {
         items
     }
 
-    /// Returns the terms that describe this run's problems, such as `never-ok`. Each term has an entry in Eddy's
-    /// anomaly reference, which is the documentation that explains such problems.
+    /// Returns a short term, such as `never-ok`, for each of this run's problems. Users can look up these terms in the
+    /// anomaly reference in Eddy's documentation.
     #[doc(hidden)]
     pub fn terms(&self) -> Vec<String> {
         let findings = self.findings().into_iter();

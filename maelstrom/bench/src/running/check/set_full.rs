@@ -1,4 +1,5 @@
-//! Wraps the checker for grow-only sets (Jepsen's `set-full`), so that its explanations include node names.
+//! A wrapper around the checker for grow-only sets (Jepsen's `set-full`). The wrapper adds node names to the checker's
+//! explanations.
 
 pub use eddy_judge::check::set_full::*;
 

@@ -1,4 +1,6 @@
-//! Finds nodes that stopped answering their clients.
+//! Finds *silent* nodes: nodes that stopped answering their clients.
+//!
+//! Some runs end with a *final phase*, in which clients read the state after all faults have ended.
 
 use std::time::Duration;
 
@@ -9,8 +11,7 @@ use crate::text::counted;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// The minimum number of requests that a node must leave unanswered to count as silent. This limit applies only to runs
-/// without a final phase. The *final phase* consists of the reads that clients make after all faults have ended.
+/// In a run without a final phase, a node counts as silent only after this many unanswered requests.
 const MIN_UNANSWERED: u64 = 3;
 
 /// A record of a node that stopped answering.
@@ -29,9 +30,9 @@ pub(crate) struct Silence {
 
 /// Returns the nodes that had stopped answering by the end of a history.
 ///
-/// If the run has a final phase, a node counts as silent if it failed to answer a request in that phase. Otherwise the
-/// silence must last for at least half of the run, because shorter silences are expected under faults. The time that a
-/// node spent killed or paused is ignored.
+/// In a run with a final phase, a node counts as silent if it failed to answer a request in that phase. In any other
+/// run, the silence must last for at least half of the run, because shorter silences are expected under faults. Periods
+/// in which the node was killed or paused are ignored.
 pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     let new_silence = |node, last_reply_at| Silence {
         node,
@@ -51,7 +52,7 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         let thread = process.checked_rem(settings.concurrency as u64);
         let node = (thread.unwrap_or(0) as usize).checked_rem(silences.len());
         let silence = node.map(|node| &mut silences[node]);
-        // Skip the functions in `NEVER_OK`, such as `crash`, which by design never succeed.
+        // Skip operations that by design never succeed, such as `crash`.
         let Some(silence) = silence.filter(|_| !NEVER_OK.contains(&&*invocation.f)) else {
             continue;
         };

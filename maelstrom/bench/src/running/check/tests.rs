@@ -68,7 +68,7 @@ proptest! {
     #![proptest_config(deterministic_config())]
     #[test]
     fn checkers_do_not_panic_on_arbitrary_histories(history in histories()) {
-        // Kafka and the transactional workloads use other operations, so they have separate property tests.
+        // `histories` generates no Kafka operations and no transactions. Those workloads have their own property tests.
         let workload_names = ["broadcast", "echo", "g-counter", "g-set", "unique-ids"];
         for workload in built_in().iter().filter(|workload| workload_names.contains(&workload.name())) {
             let settings = Settings::with_unknown_nodes(&**workload);

@@ -2,8 +2,8 @@
 //! the node in charge, such as the leader. It then attacks that node. An *attack* is one period during which the
 //! adversary is active, and consists of several *rounds*.
 //!
-//! The adversary also requests reads and writes, called *probes*. This module executes each probe as client operations.
-//! A *move* is a single action of the adversary.
+//! A *move* is a single action of the adversary. Some moves request a *probe*, which is a read or a write. This module
+//! translates each probe into client operations and executes them.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -16,8 +16,8 @@ use crate::generator::{Access, Invocation};
 use crate::history::{Kind, Operation};
 use crate::nemesis::{Adversary, Attack, Request};
 
-/// The timeout for the adversary's requests. It is long because an isolated leader's incorrect replies arrive only
-/// after the leader is reconnected, which can be several rounds later.
+/// The timeout for the adversary's requests. An isolated leader may send incorrect replies, but they arrive only after
+/// the leader is reconnected. That can be several rounds later, so the timeout is long.
 pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A probe that is in progress. One probe may consist of several client operations.
@@ -59,7 +59,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Executes the adversary's steps that are due, and stops the attack once the time `end` is reached. Returns the
+    /// Lets the adversary do any work that is due, and stops the attack once the time `end` is reached. Returns the
     /// time at which to call this method again, or `None` if no attack is in progress.
     pub(super) fn run_adversary(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
@@ -98,8 +98,9 @@ impl Run<'_> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let remaining_operations = workload.probe(access, &settings.nodes[request.node], settings);
         if remaining_operations.is_empty() {
-            // The workload has no operation for this request. If it is a write, report it as acknowledged anyway. Some
-            // rounds end early when a write is acknowledged, and these rounds should end early with this workload too.
+            // The workload has no operation for this request. If the request is a write, report it as acknowledged
+            // anyway. This lets the adversary end the round early, as it does with other workloads after an
+            // acknowledged write.
             self.acknowledge_write(request);
             return Ok(());
         }
@@ -118,12 +119,12 @@ impl Run<'_> {
     /// adversary sends requests.
     fn first_unused_number(&self) -> u64 {
         let settings = &self.plan.settings;
-        // `steering` is a source of commands, such as an interactive user, that can also send requests.
+        // `steering` supplies commands, for example from an interactive user. Those commands can also send requests.
         if settings.rate == 0.0 && self.plan.steering.is_none() {
             return 0;
         }
-        // Estimate the number of operations, with a margin: arrival times are random, so there can be more operations
-        // than the rate suggests.
+        // Use the number of operations as a bound on the workload's keys and values. Add a margin, because operations
+        // start at random times and can be more numerous than the rate suggests.
         let upper_bound = 100.0 + 2.0 * settings.rate * settings.time_limit.as_secs_f64();
         10_u64.pow(upper_bound.log10().ceil().min(9.0) as u32)
     }

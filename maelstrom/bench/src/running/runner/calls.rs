@@ -21,7 +21,8 @@ struct Call {
     node: usize,
     /// The `msg_id` that the reply must refer to.
     msg_id: u64,
-    /// The deadline for the reply, in *host time*. Host time is the clock of the host that runs the nodes.
+    /// The deadline for the reply, in *host time*. The host is the component that runs the nodes, and it has its own
+    /// clock.
     deadline: Duration,
 }
 
@@ -91,15 +92,15 @@ impl Calls {
 pub(super) enum Purpose {
     /// The call is the node's `init` request.
     Init,
-    /// The call is the workload's setup request, such as `topology`. The field is the expected reply type.
+    /// The call is the workload's setup request, such as `topology`. The field is the `type` that the reply must have.
     Setup(Cow<'static, str>),
     /// The call only passes information to the node. The content of the reply is ignored.
     Notification,
     /// The call is part of a client operation. The field is the index of the *worker* that executes the operation. A
     /// worker executes one operation at a time.
     Operation(usize),
-    /// The call does not come from the workload, and is not recorded as an operation. If there is a channel, the
-    /// response is sent to it.
+    /// The call does not come from the workload, and is not recorded as an operation. The field is an optional channel
+    /// for the response.
     ManualRequest(Option<Sender<Response>>),
 }
 
@@ -159,8 +160,8 @@ impl Run<'_> {
         let (operation, timeout) = match purpose {
             Purpose::Operation(worker) => {
                 let worker = &self.workers[worker];
-                // A *probe* is a read or write by the adversary, a nemesis that sends its own requests. Probes get a
-                // long timeout, because their replies may arrive only after a partition heals.
+                // The *adversary* is a nemesis that sends its own reads and writes, called *probes*. Probes get a long
+                // timeout, because their replies may arrive only after a partition heals.
                 let timeout = if worker.probe.is_some() && self.attack.is_some() {
                     self.rules.timeout.max(PROBE_TIMEOUT)
                 } else {
@@ -180,16 +181,18 @@ impl Run<'_> {
         self.calls.open(client, call);
         let dest = EndpointId::of_node(node);
         self.send_for_operation(operation, client, dest, body);
-        // Enabling delivery releases any messages that were queued while the client was idle. The call must already be
-        // registered by then, so this step comes last.
+        // Enabling delivery releases any messages that were queued while the client was idle, so the call must be
+        // registered first.
         self.net.set_receiving(now, client, true);
     }
 
-    /// Returns whether a request from a user or from the adversary is still waiting for its reply. If such a request is
-    /// an operation, it runs on an extra worker. The extra workers have the indices from `self.threads.len()` upward.
+    /// Returns whether a *manual request* is still waiting for its reply. A manual request comes from a user or from
+    /// the adversary, not from the workload.
     pub(super) fn has_pending_manual_requests(&self) -> bool {
         let mut calls = self.calls.by_client.values();
         calls.any(|call| match call.purpose {
+            // A manual request can also be an operation. It then runs on an extra worker. The first
+            // `self.threads.len()` workers belong to the workload, and the rest are extra.
             Purpose::Operation(worker) => worker >= self.threads.len(),
             Purpose::ManualRequest(_) => true,
             _ => false,
@@ -237,6 +240,7 @@ impl Run<'_> {
             self.warn_about(message.src, kind, &text);
             return Ok(());
         }
+        // A reply from a different node (a *foreign reply*) is accepted, but causes a warning.
         if message.src != EndpointId::of_node(node) {
             let requested_node = &self.plan.settings.nodes[node];
             let text = format!("the reply to a request that was sent to {requested_node}");
@@ -251,7 +255,8 @@ impl Run<'_> {
     }
 
     /// Returns `None` if `body` is the reply to the client's request `msg_id`. Otherwise returns the kind and the text
-    /// of a warning. The kind `NoReply` means that the message's `in_reply_to` is missing or wrong.
+    /// of a warning. `WarningKind::NoReply` means that the message is not a reply: its `in_reply_to` is missing or
+    /// wrong.
     fn reply_mismatch(
         &mut self,
         client: EndpointId,
@@ -292,8 +297,8 @@ impl Run<'_> {
         }
     }
 
-    /// Parses an error reply. The `code` field must be an integer. The `text` field may have any value, because it is
-    /// used only for display.
+    /// Parses an error reply. Warns if the `code` field is not an integer. The `text` field may have any value, because
+    /// it is used only for display.
     fn parse_error_reply(&mut self, message: &Message, body: &Json) -> CallOutcome {
         let code = body.get("code").cloned().unwrap_or_default();
         let mut text = match body.get("text") {

@@ -1,10 +1,12 @@
-//! Executes commands that hold, drop or deliver individual messages. The commands come from a user or from a schedule.
+//! Executes commands that hold, drop or deliver individual messages. A user enters the commands interactively or
+//! schedules them in advance.
 
 use std::collections::BTreeMap;
 
 use crate::net::{EndpointId, InFlight};
 
-/// How many recent messages keep their `LinkPosition`. This is enough to cover all messages in flight.
+/// The maximum number of entries in `MessageControl::link_positions`. It is large enough to cover all messages in
+/// flight.
 const MAX_LINK_POSITIONS: usize = 1 << 16;
 
 /// The action that a command applies to a message.
@@ -15,8 +17,8 @@ pub(super) enum MessageAction {
     Deliver,
 }
 
-/// Identifies a message as `(sender, receiver, n)`: it is the nth message from that sender to that receiver, counted
-/// from 1.
+/// A message's position on its link. `(sender, receiver, n)` stands for the nth message from that sender to that
+/// receiver, counting from 1.
 pub(super) type LinkPosition = (EndpointId, EndpointId, u64);
 
 /// Tracks the messages between servers (nodes and services), so that commands can refer to those messages.
@@ -119,8 +121,8 @@ impl MessageControl {
         is_in_flight
     }
 
-    /// Sets whether all new messages are held. Turning this mode off delivers the messages that it held. Messages that
-    /// were held individually by a `Hold` command stay held.
+    /// Sets whether all new messages are held. Turning this mode off delivers the held messages, except those that a
+    /// `Hold` command holds individually.
     pub(super) fn set_hold_all(&mut self, should_hold: bool) {
         self.in_flight.hold_new(should_hold);
         let was_holding = std::mem::replace(&mut self.holds_all, should_hold);

@@ -6,10 +6,13 @@
 //! ```
 //!
 //! Everything happens in one loop on one thread. Each iteration delivers the messages that have arrived, times out
-//! expired calls, runs the nemesis and the generator, and waits for the host's next event.
+//! overdue *calls* (client requests), and runs the nemesis and the generator. It then waits for the host's next event.
 //!
-//! The *host* is the component that runs the nodes, either as processes or in a simulation. Only the host determines
-//! whether time is real or virtual.
+//! The *host* is the component that runs the nodes, either as processes or in a simulation. The host also provides the
+//! clock, so the same loop works in real time and in virtual time.
+//!
+//! A run may also accept *commands*, such as "kill this node", from an interactive user or from a file. This is called
+//! *steering*.
 
 mod adversary;
 mod audit;
@@ -86,8 +89,7 @@ pub(crate) async fn run_async(
     observer: &mut dyn Observer,
 ) -> Outcome {
     // After the run, the convergence check verifies that the cluster recovers. Skip that check if the run accepts
-    // commands from a user or a schedule (`plan.steering`). Commands can hold messages back and leave nodes down, so
-    // the replicas might never converge.
+    // commands. Commands can hold messages back and leave nodes down, so the replicas might never converge.
     let checks_convergence = plan.checks_convergence && plan.steering.is_none();
     let mut run = Run::new(plan, host, observer);
     let failure = run.run_phases().await.err();
@@ -136,7 +138,7 @@ struct Run<'a> {
     generator: Option<Box<dyn Generator>>,
     history: History,
     stderr: StderrRecorder,
-    /// The start of the history, according to the host's clock.
+    /// The time on the host's clock when the history began.
     origin: Duration,
     /// The number in the name of the next client, such as 3 for `c3`.
     next_client_number: usize,
@@ -145,14 +147,14 @@ struct Run<'a> {
     audit: Audit,
     /// The names of all nodes as JSON, cached on first use.
     node_ids_json: Option<String>,
-    /// For each node, its first few protocol errors since it last started.
+    /// The first few protocol errors of each node. Only errors since the node's latest start are kept.
     protocol_errors: Vec<Vec<String>>,
-    /// For each node, the last message that it has received since it last started.
+    /// The last message that each node received, or `None` if the node has received nothing since its latest start.
     last_delivered: Vec<Option<Message>>,
     kills: usize,
     pauses: usize,
-    /// The number of operations generated in the main phase. A replay that shrinks a failing run skips some operations,
-    /// but those operations are still counted here.
+    /// The number of operations generated in the main phase. The count includes any operations that were skipped in
+    /// order to shrink a failing run.
     operations_generated: u64,
     is_final_phase: bool,
     /// The time at which the runner began to wait for the cluster to recover. That wait starts once all faults are
@@ -280,13 +282,14 @@ impl<'a> Run<'a> {
             ));
         }
         let mut start = self.now();
+        // A resumed run continues the earlier run's main phase, which began at time zero.
         if is_resumed {
             self.skip_prefix(&mut *main);
             start = Duration::ZERO;
         }
         self.run_main_phase(main, start).await?;
-        // Drop `steering`, the receiver of commands. Anyone who sends another command then learns that the run is
-        // ending.
+        // Stop accepting commands. `steering` is the receiving end of their channel, so dropping it tells later senders
+        // that the run is ending.
         if let Some(steering) = self.plan.steering.take() {
             self.warn_about_late_commands(steering);
         }
@@ -335,7 +338,8 @@ impl<'a> Run<'a> {
             &self.history,
             &self.plan.settings,
         );
-        // Omissions are expected events that never happened. They are meaningful only if the run completed.
+        // An omission is an event that should have happened but did not. Omissions are meaningful only if the run
+        // completed.
         if failure.is_none() {
             let run = CompletedRun::new(&self.history, &self.plan.settings, fault_counts, ended_at);
             findings.extend(self.audit.omissions(&run));

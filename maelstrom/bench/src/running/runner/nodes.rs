@@ -24,8 +24,8 @@ const PAUSED_INIT_TIMEOUT: Duration = Duration::from_secs(365 * 86_400);
 /// How many warnings of each kind are printed for each node. Further warnings are counted but not printed.
 const MAX_PRINTED_WARNINGS: u64 = 5;
 
-/// If a node does not reply to `init`, the error lists the node's first protocol errors, such as malformed lines on
-/// stdout. This is the maximum length of that list.
+/// If a node does not reply to `init`, the error message lists up to this many of the node's protocol errors, such as
+/// malformed lines on stdout.
 const MAX_PRINTED_PROTOCOL_ERRORS: usize = 3;
 
 /// The maximum number of characters that a warning or an error quotes from a line.
@@ -101,8 +101,8 @@ impl Run<'_> {
         self.call_once(node, request, Purpose::Notification);
     }
 
-    /// Delivers a message to a node, a service or a client. A message to a restarting node may be held back for a
-    /// while.
+    /// Delivers a message to a node, a service or a client. A request to a restarting node may be held back until the
+    /// node has been set up.
     pub(super) fn deliver(&mut self, receiver: EndpointId, message: Message) -> Result<()> {
         match self.net.role(receiver) {
             Role::Node => {
@@ -213,8 +213,8 @@ impl Run<'_> {
                 WarningKind::UnknownDestination,
                 format!("\"dest\" is {name:?}, which does not exist in this test"),
             ),
-            // Nodes often reply after the client has been closed, for example after a timeout. Count this warning, but
-            // do not print it.
+            // The destination is a client that has been closed, for example after a timeout. Such late replies are
+            // common, so count the warning but do not print it.
             (_, Err(SendError::Gone(name))) => {
                 let text = format!(
                     "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
@@ -229,8 +229,8 @@ impl Run<'_> {
         self.warn_about_line(node, kind, &problem, line);
     }
 
-    /// Warns if a node sends a message too early. Until the node has replied to `init`, it may send only to the client
-    /// that sent `init`, and to services, which are available from the start.
+    /// Warns if a node sends a message too early. Until the node has replied to `init`, it may contact only services
+    /// (which are available from the start) and the client that sent `init`.
     fn warn_if_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
         if let Some(client) = self.calls.init_client(node)
             && dest != client
@@ -280,9 +280,9 @@ impl Run<'_> {
             action,
             Action::Restart(_) | Action::Resume(_) | Action::SetClock(_, 0)
         );
-        // To find the cause of an anomaly, a replay can suspend all faults for a while. Repairs, such as restarts, are
-        // still applied during that time. The adversary (an adaptive nemesis) is also still started and stopped,
-        // because it sends client requests that the replay must include.
+        // To find the cause of an anomaly, the harness can repeat a run and suspend all faults for part of it. Repairs,
+        // such as restarts, still apply during the suspension. So do the actions that start and stop the adversary (an
+        // adaptive nemesis), because the repeated run must include the client requests that the adversary sends.
         let is_adversary = matches!(action, Action::StartAdversary(_) | Action::StopAdversary);
         if !is_repair && !is_adversary && self.net.faults().borrow().are_suspended(self.host.now())
         {
@@ -300,8 +300,8 @@ impl Run<'_> {
                 self.host.start(node)?;
                 let now = self.host.now();
                 self.net.bring_up(now, EndpointId::of_node(node));
-                // Normally, setup is complete before any node restarts. The exception is the replay of a recorded run,
-                // in which the recorded messages already include the node's `init`.
+                // In a normal run, setup is complete before any node restarts. A replay of recorded messages skips the
+                // setup, and needs no `init` here because the recording already contains one.
                 if self.is_setup_complete {
                     self.send_init(node);
                 }

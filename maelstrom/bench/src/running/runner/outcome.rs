@@ -27,10 +27,11 @@ pub struct Outcome {
     pub kills: usize,
     /// How many times a node was paused.
     pub pauses: usize,
-    /// The number of decisions in the run. A *decision* is an operation, an injected fault, or the effect of a fault on
-    /// one message. To shrink a failing run, a replay omits some of the decisions.
+    /// The number of *decisions* in the run, by kind. The harness makes a decision whenever it invokes an operation,
+    /// injects a fault, or applies a fault to a message. It shrinks a failing run by replaying the run without some of
+    /// the decisions.
     pub decisions: DecisionCounts,
-    /// The actions of the adversary, a nemesis that watches the run and targets the apparent leader. A replay can omit
+    /// The actions of the adversary, a nemesis that watches the run and targets the apparent leader. Shrinking can omit
     /// these actions too.
     pub moves: Moves,
     /// The warnings, sorted by kind and node. They do not affect the verdict.
@@ -39,7 +40,7 @@ pub struct Outcome {
     pub ended_at: Duration,
     /// The reason why the run aborted, if it did. The history of an aborted run is incomplete.
     pub failure: Option<anyhow::Error>,
-    /// Whether and how the cluster recovered after the run. If recovery was not checked, the error gives the reason.
+    /// How well the cluster recovered from its faults. An `Err` means that recovery was not checked, and explains why.
     pub recovery: Result<Recovery, String>,
 }
 
@@ -50,7 +51,7 @@ impl Outcome {
         self.history.pairs().count()
     }
 
-    /// Returns the `:net` section of the results.
+    /// Returns the network statistics, which form the `:net` section of `results.edn`.
     pub fn net_stats(&self) -> Value {
         self.journal.to_edn(self.operations())
     }

@@ -23,7 +23,8 @@ enum PollResult {
 }
 
 impl Run<'_> {
-    /// Executes operations and injects faults until the time limit, which is measured from `start`.
+    /// Executes operations and injects faults until the time limit. The limit is measured from the first operation, or
+    /// from `start` if there is no operation.
     pub(super) async fn run_main_phase(
         &mut self,
         generator: Box<dyn Generator>,
@@ -36,9 +37,9 @@ impl Run<'_> {
         self.generator = Some(if has_traffic {
             self.with_rate_control(generator)
         } else {
-            // The rate is 0, so pin the generator to an empty list of operations. The original generator is kept only
-            // to observe the operations of the adversary, a fault that sends its own requests. The final phase may
-            // depend on those operations.
+            // The rate is 0, so use a generator with a fixed, empty list of operations. The *adversary* (a nemesis that
+            // sends requests of its own) may still perform operations. The original generator keeps observing those
+            // operations, because the final phase may depend on them.
             Box::new(PinnedGenerator::new(Vec::new(), generator))
         });
         let faults_end_at = start + time_limit.saturating_sub(fault_free_tail);
@@ -66,9 +67,9 @@ impl Run<'_> {
             };
             let next_event_at =
                 earliest(earliest(next_fault_at, next_command_at), next_operation_at);
-            // Like Maelstrom, end the phase early if nothing else is due before the time limit. There are two
-            // exceptions: an interactive run, in which the user may still send a command, and a run without any traffic
-            // or adversary attacks.
+            // Like Maelstrom, end the phase early if nothing else is due before the time limit. Never end an
+            // interactive run early, because the user may still send a command. A run that has neither client traffic
+            // nor attacks by the adversary also continues until the time limit.
             if next_operation_at.is_some_and(|at| at >= cutoff)
                 && next_event_at.is_some_and(|at| at >= cutoff)
                 && (has_traffic || self.attack_count > 0)
@@ -156,8 +157,9 @@ impl Run<'_> {
                 if self.admit_operation() {
                     self.begin_operation(thread, at, invocation)?;
                 } else {
-                    // Shrinking has removed this operation. Threads take turns in round-robin order, so use up this
-                    // thread's turn anyway. Later operations then go to the same nodes as in the original run.
+                    // This is a replay of an earlier run, and the replay omits this operation (see `admit_operation`).
+                    // Client threads take turns in round-robin order, so use up this thread's turn anyway. Later
+                    // operations then go to the same nodes as in the earlier run.
                     self.threads.dispatch(None);
                 }
                 Ok(PollResult::Invoked(at))
@@ -170,8 +172,8 @@ impl Run<'_> {
     /// Counts a generated operation, and returns whether to execute it.
     ///
     /// *Shrinking* minimizes a failing run by replaying it with only the operations in `plan.kept_operations`. The
-    /// operations of the final phase are always kept. Without them, the checker would take the last reads of the main
-    /// phase to be final, and those reads may be stale even on correct nodes.
+    /// operations of the final phase are always kept. Without them, the checker would treat the last reads of the main
+    /// phase as the final reads. Those reads may be stale even on correct nodes.
     fn admit_operation(&mut self) -> bool {
         if self.is_final_phase {
             return true;
@@ -182,8 +184,8 @@ impl Run<'_> {
     }
 
     /// Starts and stops the faults that are due now. Faults that are scheduled at or after `end` are ignored. If the
-    /// main phase ends with a fault-free period, heals all faults at `end`. Returns the time of the nemesis's next
-    /// action, or `None` if the nemesis has nothing left to do.
+    /// main phase ends with a fault-free period (`fault_free_tail`), this method heals all faults at `end`. Returns the
+    /// time of the nemesis's next action, or `None` if the nemesis has nothing left to do.
     fn run_nemesis(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
@@ -194,7 +196,8 @@ impl Run<'_> {
                 Some(at) if at > now => return Ok(Some(at)),
                 Some(_) => {
                     self.update_faults(|nemesis, cx| nemesis.act(now, cx).into_iter().collect())?;
-                    // The nemesis also takes a turn in the threads' round-robin order.
+                    // The nemesis also takes a turn in the round-robin order of the client threads. `None` stands for
+                    // the nemesis.
                     self.threads.dispatch(None);
                 }
                 None if self.plan.fault_free_tail.is_zero() || self.plan.nemesis.is_over() => {

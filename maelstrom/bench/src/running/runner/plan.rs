@@ -23,8 +23,8 @@ pub struct Plan {
     pub workload: AnyWorkload,
     /// The workload's settings.
     pub settings: Settings,
-    /// A generator that replaces the workload's main phase. Setting it also disables the workload's final phase, but
-    /// `final_operation` still applies.
+    /// A custom generator for the main phase. If this is set, the workload's own main phase and final phase are both
+    /// skipped. `final_operation` is still executed.
     pub generator: Option<Box<dyn Generator>>,
     /// An operation that every client thread executes once in the final phase. It replaces the workload's own final
     /// phase.
@@ -32,21 +32,21 @@ pub struct Plan {
     /// A fixed list of operations for the main phase. If the list is empty, the operations are generated as usual. The
     /// final phase is not affected.
     pub pinned_operations: Vec<PinnedOperation>,
-    /// Selects, by sequence number, which operations of the main phase are executed. *Shrinking* uses this field to
-    /// minimize a failing run. Skipping an operation does not change the timing of the other operations.
+    /// The main-phase operations to execute, identified by sequence number. The rest of the main phase is skipped.
+    /// *Shrinking* uses this field to minimize a failing run. Skipping an operation does not change the timing of the
+    /// other operations.
     pub kept_operations: Kept,
     /// The length of the fault-free period at the end of the main phase.
     pub fault_free_tail: Duration,
     /// The maximum time that a node may take to reply to `init`.
     pub init_timeout: Duration,
-    /// The latency of messages between servers.
+    /// The latency of messages between *servers*, which are the nodes and the built-in services.
     pub latency: Latency,
-    /// Selects the network model. With `Some`, the value holds the messages that are in flight between servers, and
-    /// each message is delivered independently of the others. `None` selects Maelstrom's model. There, a node receives
-    /// one message at a time, so a slow message delays the later messages to that node.
+    /// Selects the network model. With `Some`, each message between servers is delivered independently, and the
+    /// `InFlight` holds the messages until they arrive. `None` selects Maelstrom's model, in which a node receives one
+    /// message at a time. A slow message then delays all later messages to that node.
     pub in_flight: Option<InFlight>,
-    /// The active network faults. The nemesis changes them during the run, and the `Rc` lets other code change them
-    /// too.
+    /// The active network faults. Both the nemesis and other code can change them during the run.
     pub faults: Rc<RefCell<Faults>>,
     /// The nemesis, which schedules the faults.
     pub nemesis: Nemesis,
@@ -55,7 +55,7 @@ pub struct Plan {
     pub moves: Moves,
     /// The seed for the adversary's choices within a round, such as which messages to delay.
     pub adversary_seed: Seed,
-    /// If this run resumes an earlier run, the events that the earlier run recorded.
+    /// The recorded events of an earlier run, if this run resumes one.
     pub prefix: Option<RecordedPrefix>,
     /// The source of commands that control the run while it is in progress. The source may be an interactive user or a
     /// list of timed commands. With `None`, the run accepts no commands.
@@ -66,7 +66,7 @@ pub struct Plan {
     pub seed: Seed,
     /// Selects which messages are recorded in memory.
     pub recording: Recording,
-    /// The log to which all messages are written during the run, if any.
+    /// An optional log that receives every message during the run.
     pub message_log: Option<MessageLog>,
     /// Whether the run's result includes the states that nodes report. The observer receives these states either way.
     pub keeps_states: bool,
@@ -75,12 +75,12 @@ pub struct Plan {
     /// Whether to perform the *convergence check*, which sends more requests after the run to see whether the cluster
     /// recovers.
     pub checks_convergence: bool,
-    /// Whether the convergence check waits for late values when the run uses real time. A *late value* was missing from
-    /// the final reads, but may still arrive. Waiting can double the run's duration, and the run is invalid whether or
-    /// not the value arrives.
+    /// Whether the convergence check waits for late values in a real-time run. In virtual time, the check always waits.
+    /// A *late value* is a value that the final reads missed, but that may still arrive. Waiting can double the run's
+    /// duration, and cannot change the verdict: the missing value has already made the run invalid.
     pub awaits_late_values: bool,
-    /// Extra faults that the convergence check injects once the cluster has recovered. Only a run in virtual time
-    /// supports them.
+    /// Extra faults for the convergence check to inject, once the cluster has recovered from the run's own faults. Only
+    /// a run in virtual time supports them.
     pub outages: Vec<Outage>,
     /// Whether to report each message to the observer when the message is sent.
     pub log_sent: bool,
@@ -129,13 +129,13 @@ pub trait Observer {
     /// Called when an operation is invoked or completes.
     fn operation(&mut self, _operation: &Operation) {}
 
-    /// Called when a command is executed. The first argument is the time since the history began.
+    /// Called when a command is executed. `_at` is the time since the history began.
     fn command(&mut self, _at: Duration, _command: &Command) {}
 
     /// Called with a node's full state whenever the node reports its state.
     fn state(&mut self, _state: &NodeState) {}
 
-    /// Called with each state report, in the form in which it is stored. That form may be a delta instead of the full
+    /// Like `state`, but receives the report as it is stored. A stored report may hold a delta instead of the full
     /// state.
     fn state_report(&mut self, _report: StateReport) {}
 

@@ -53,8 +53,9 @@ impl Run<'_> {
         self.call(client, node, setup.request, 1, Purpose::Notification);
     }
 
-    /// Delivers a message to a node, or holds the message back if the node is restarting. Replies and messages from
-    /// services are never held back, because the node may need them before it can reply to `init`.
+    /// Delivers a message to a node, or holds the message back if the node is restarting. A message is never held back
+    /// if it is a reply or comes from a service such as `lin-kv`. The node may need such a message before it can reply
+    /// to `init`.
     pub(super) fn deliver_or_hold(&mut self, node: usize, message: Message) {
         let is_from_service = self.net.role(message.src) == Role::Service;
         match self.pending_restarts.get_mut(&node) {
@@ -68,8 +69,8 @@ impl Run<'_> {
         }
     }
 
-    /// Handles the end of a call from `client` to `node`. If the node's restart was waiting for that call, ends the
-    /// restart and delivers the held messages.
+    /// Handles the completion of a request from `client` to `node`. If the node's restart was waiting for that request,
+    /// marks the restart as complete and delivers the held messages.
     pub(super) fn end_restart_if_waiting_on(&mut self, node: usize, client: EndpointId) {
         if self
             .pending_restarts

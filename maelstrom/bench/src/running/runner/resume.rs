@@ -1,5 +1,5 @@
 //! Resumes a recorded run from a given time. The events before that time are the *prefix*. This module starts new node
-//! processes, and restores their state by replaying the prefix.
+//! processes, and restores their state by replaying the prefix. The *host* is the component that runs those processes.
 //!
 //! Each process receives the recorded messages at their original times. The messages that a process sends during the
 //! replay are not delivered, because the recording determines what arrives. The replay only checks that the process's
@@ -74,8 +74,8 @@ struct Replies {
 }
 
 impl Replies {
-    /// Adds `body` to `replies`, or does nothing if `body` is not a reply. `set_fields` names the fields that hold
-    /// sets. Their elements are sorted, so that order does not affect the comparison.
+    /// Adds `body` to `replies`, or does nothing if `body` is not a reply. `unordered_fields` names the fields whose
+    /// element order is irrelevant. Their elements are sorted, so that the order does not affect the comparison.
     fn insert(
         replies: &mut BTreeMap<ReplyKey, Json>,
         set_fields: &[&str],
@@ -153,7 +153,8 @@ impl Run<'_> {
             if at > end {
                 continue;
             }
-            // A fault's time is relative to `self.origin`, which is the start of the history on the host's clock.
+            // A fault's time is relative to the start of the history. `self.origin` is that start time on the host's
+            // clock.
             while let Some(fault) = faults.next_if(|fault| self.origin + fault.time <= at) {
                 self.replay_until(self.origin + fault.time, &mut replies)?;
                 self.replay_fault(fault)?;
@@ -191,6 +192,7 @@ impl Run<'_> {
                 }
                 MessageEvent::Ended { id, fate, .. } => {
                     self.net.restore_fate(at, id, fate, in_flight.get(&id));
+                    // Despite its `Ended` event, a duplicated message is still in flight.
                     if fate == Fate::Duplicated {
                         continue;
                     }
@@ -221,8 +223,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits briefly for any recorded replies that the nodes have not yet sent in the replay. Without this wait, a node
-    /// that is merely slow would be reported as answering differently.
+    /// Waits briefly until the nodes have reproduced all recorded replies. Without this wait, a node that is merely
+    /// slow would be reported as answering differently.
     fn await_late_replies(&mut self, replies: &mut Replies) -> Result<()> {
         /// The maximum time to wait for the replies. On a busy machine, a process may have to wait this long for a CPU
         /// core.
@@ -257,8 +259,8 @@ impl Run<'_> {
                     }
                 }
                 Event::Exited { node, report } => return Err(self.node_exit_error(node, &report)),
-                // `Crash` is a request from the host to kill and restart a node. Ignore it, because the replay must
-                // inject only the recorded faults.
+                // `Crash` means that the host wants a node to be killed and restarted. Ignore this event, because the
+                // replay must inject only the recorded faults.
                 Event::Crash { .. } | Event::TimeReached | Event::Woken => {}
             }
         }
@@ -296,8 +298,8 @@ impl Run<'_> {
     fn replay_delivery(&mut self, message: Message) {
         match self.net.role(message.dest) {
             Role::Node => self.deliver_to_node_now(message.dest.index(), message),
-            // Let the service handle the request, so that the service's state is restored. Discard the reply, which is
-            // already in the recording.
+            // The receiver is a built-in service, such as `lin-kv`. Let it handle the request, so that its state is
+            // restored. Discard the reply, which is already in the recording.
             Role::Service => {
                 let requester = self.net.name(message.src).clone();
                 let handler = self.services.get_mut(&message.dest);

@@ -12,7 +12,7 @@ use crate::trace::{Log, LogLine, NodeState, StateReport, StateUpdate};
 
 /// The data collected from the stderr of all nodes.
 pub(super) struct StderrRecorder {
-    /// The reported states. They are kept here only if the run's plan sets `keeps_states`.
+    /// The reported states. This list is filled only if the run's configuration (`Run::plan`) sets `keeps_states`.
     pub states: Vec<NodeState>,
     /// The number of states that were dropped because `state_quota` was used up.
     pub omitted_states: u64,
@@ -20,12 +20,12 @@ pub(super) struct StderrRecorder {
     /// The latest full state of each running node. If a node reports a delta instead of a full state, the delta is
     /// applied to this state.
     latest_states: BTreeMap<usize, LatestState>,
-    /// The log lines. They are kept here only if the run's plan sets `keeps_log`.
+    /// The log lines. They are added only if the run's configuration sets `keeps_log`.
     pub log: Log,
     log_quota: Quota,
     /// The lines that arrived before the history began. They have no timestamp yet, because timestamps are relative to
-    /// the start of the history. Each line is paired with the ID of the next network message, which shows where the
-    /// line belongs among the messages.
+    /// the start of the history. Each line is paired with the ID of the next network message, so that lines and
+    /// messages can be ordered.
     early_lines: Vec<(StderrLine, u64)>,
     early_quota: Quota,
 }
@@ -46,8 +46,9 @@ impl Default for StderrRecorder {
 }
 
 impl Run<'_> {
-    /// Fetches new stderr lines from the host that runs the nodes, and records them. The *origin* is the time at which
-    /// the history starts. Until the origin is known, the lines are only buffered.
+    /// Fetches new stderr lines from the host that runs the nodes, and records them. Timestamps are relative to the
+    /// *origin*, the time at which the history starts. While the origin is still unknown, this method buffers the lines
+    /// instead.
     pub(super) fn collect_stderr(&mut self, is_origin_known: bool) {
         let next_message_id = self.net.next_id();
         let lines = self
@@ -81,6 +82,7 @@ impl Run<'_> {
 
     fn record_state(&mut self, line: &StderrLine, update: StateUpdate) {
         let latest_state = self.stderr.latest_states.entry(line.node).or_default();
+        // `compact` applies the update to `latest_state`, and returns the update in the form in which it is stored.
         let update = update.compact(latest_state);
         let state = latest_state.as_str().to_owned();
         self.audit

@@ -18,25 +18,25 @@ use crate::generator::{Generator, Invocation, TimeScaled};
 use crate::steering::{Command, IssuedCommand, MessageName, Response, Steering};
 use crate::workload::{Phases, Settings, Step};
 
-/// If the configured rate is 0, the workload's generator is created with this rate instead. Its speed factor is then
-/// set to 0, so it produces nothing until a command raises the rate.
+/// If the configured rate is 0, the workload's generator is created with this rate instead. `SteeringState::speed` is
+/// then set to 0, so the generator produces nothing until a command raises the rate.
 const PLACEHOLDER_RATE: f64 = 10.0;
 
 /// The minimum latency between servers in slow motion. A run is in slow motion after a `Pace` command sets the pace
 /// (the speed of time) below 1.
 const MIN_SLOW_MOTION_LATENCY: Duration = Duration::from_millis(1);
 
-/// A *manual request* is a request that comes from a command, not from the workload's generator. If it matches no
-/// operation of the workload, its history entries use this value for `:f`.
+/// A *manual request* comes from a command, not from the workload's generator. If the request is not one of the
+/// workload's operations, the history records it under this function name (`:f`).
 const MANUAL_REQUEST_F: &str = "request";
 
-/// The settings of a run that steering commands can change.
+/// The settings that steering commands can change during a run.
 pub(super) struct SteeringState {
     /// The speed factor, which multiplies the generator's rate.
     speed: Rc<Cell<f64>>,
     /// The workload's request rate when `speed` is 1.
     base_rate: f64,
-    /// Whether the main phase was ended by a command.
+    /// Whether a `Stop` command has ended the main phase, in which the workload generates operations.
     pub(super) is_stopped: bool,
 }
 
@@ -80,6 +80,7 @@ impl Run<'_> {
                 ..settings.clone()
             }
         };
+        // `traffic` returns the workload's request rate under the given settings.
         self.steering_state.base_rate = workload.traffic(&generator_settings);
         let phases = workload.phases(&generator_settings);
         self.set_traffic_rate(self.plan.workload.traffic(&self.plan.settings));
@@ -176,8 +177,9 @@ impl Run<'_> {
 
     /// Converts a command to a form that can be replayed, or returns the reason for refusing it.
     ///
-    /// Message IDs differ between runs, so the result instead identifies a message as the nth message from its sender
-    /// to its receiver. `Command::Step` is converted to a command that delivers the oldest message in flight.
+    /// Message IDs differ between runs, so the returned command identifies a message by its position on a link, such as
+    /// the third message from n1 to n2. `Command::Step` is converted to a command that delivers the oldest message in
+    /// flight.
     fn make_replayable(&self, mut command: Command) -> Result<Command, String> {
         let to_message_name = |(src, dest, nth): LinkPosition| {
             let [from, to] = [src, dest].map(|endpoint| self.net.name(endpoint).to_string());
@@ -293,8 +295,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns the workload operation that would send this request body. Warns and returns `None` if the body resembles
-    /// an operation's request but does not match exactly.
+    /// Returns the workload operation that would send this request body. Returns `None` if there is no such operation.
+    /// A near match causes a warning.
     fn matching_operation(&mut self, node: usize, body: &Json) -> Option<Invocation> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let invocation = workload.operation(&settings.nodes[node], body)?;
@@ -312,8 +314,8 @@ impl Run<'_> {
     /// Returns the index of an idle extra worker for `node`, creating one if necessary.
     ///
     /// A *worker* performs one operation at a time. Each of the workload's client threads has one worker, and any
-    /// further workers are *extra*. Extra workers send manual requests, and the requests of the adversary (a nemesis
-    /// that also acts as a client).
+    /// further workers are *extra*. Extra workers send manual requests. They also send requests for the adversary, a
+    /// nemesis that acts as a client.
     pub(super) fn idle_extra_worker(&mut self, node: usize) -> usize {
         let thread_count = self.threads.len();
         let mut extra_workers = self.workers[thread_count..].iter();
@@ -363,6 +365,7 @@ impl Run<'_> {
         self.mark_node_down(node);
         let name = Value::from(self.plan.settings.nodes[node].as_str());
         let value = Value::Map([(name, Value::keyword("exited"))].into_iter().collect());
+        // Record the exit as a kill. Like any fault, it has two history entries: a request and a result.
         self.record_nemesis_entry("kill", Value::keyword("by-itself"));
         self.record_nemesis_entry("kill", value);
         self.warnings

@@ -14,7 +14,8 @@ use crate::seed::Seed;
 use crate::workload::{AnyWorkload, Broadcast, Echo, Settings, UniqueIds};
 
 /// A host that runs no processes. For each message to a node, `script` receives the node's index and the message, and
-/// returns the node's output lines. A line of the form `EXIT <report>` makes the node exit.
+/// returns the node's output lines. A line of the form `EXIT <report>` makes the node exit. The report is a description
+/// of the exit.
 struct ScriptedHost<F> {
     script: F,
     now: Duration,
@@ -48,7 +49,7 @@ impl<F: FnMut(usize, &Json) -> Vec<String>> Host for ScriptedHost<F> {
         if let Some(event) = self.events.pop_front() {
             return Ok(event);
         }
-        self.now = self.now.max(until.expect("something is due"));
+        self.now = self.now.max(until.expect("the runner never waits without a deadline"));
         Ok(Event::TimeReached)
     }
 
@@ -117,15 +118,15 @@ fn is_init(message: &Json) -> bool {
     message["body"]["type"] == "init"
 }
 
-/// Runs one node, and returns the error that aborts the run. `script` returns the node's output lines for each message,
-/// starting with `init`.
+/// Runs one node, expects the run to abort, and returns the error message. `script` returns the node's output lines for
+/// each message, starting with `init`.
 fn init_failure(output: RecentOutput, script: impl Fn(&Json) -> Vec<String>) -> String {
     let outcome = run_scripted(Arc::new(Echo), 1, output, |_, message| script(message));
     format!("{:#}", outcome.failure.expect("the run aborts"))
 }
 
-/// Runs the echo workload on one node. For each request, `script` returns the node's output lines. Its arguments are
-/// the request's number (from 1), the request and the correct reply.
+/// Runs the echo workload on one node. For each request, `script` returns the node's output lines. The script receives
+/// the request's number (starting at 1), the request itself and the correct reply.
 fn run_echo(script: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
     let request_count = Cell::new(0);
     run_scripted(Arc::new(Echo), 1, RecentOutput::default(), |_, message| {
@@ -260,7 +261,7 @@ fn duplicate_and_stray_replies_are_counted() {
     });
     assert!(outcome.failure.is_none());
     assert_eq!(count_entries(&outcome, Kind::Ok), outcome.operations());
-    // The stray reply causes the `NoReply` warning, because it does not answer the client's request.
+    // `NoReply` means "not a reply". The stray message gets this warning because it lacks `in_reply_to`.
     assert_eq!(
         warning_kinds(&outcome),
         [WarningKind::NoReply, WarningKind::DuplicateReply]
@@ -281,7 +282,8 @@ fn text_after_message_is_ignored_with_warning() {
         warning_kinds(&outcome),
         [WarningKind::MalformedLine, WarningKind::TextAfterMessage]
     );
-    // All three faulty lines violate the protocol, but only the malformed line would be fatal in Maelstrom.
+    // All three faulty lines violate the protocol, but only the malformed line ("listening") would be fatal in
+    // Maelstrom.
     assert_eq!(
         (
             outcome.protocol_violations(),
@@ -321,7 +323,7 @@ fn history_describes_malformed_error_replies() {
 
 #[test]
 fn big_integers_are_preserved_exactly() {
-    // The prefix is 2^80, so no ID fits into 64 bits.
+    // Each ID starts with the decimal digits of 2^80, so no ID fits into 64 bits.
     let mut ids = (1_u64..).map(|n| format!("1208925819614629174706176{n}"));
     let outcome = run_scripted(
         Arc::new(UniqueIds),
@@ -331,7 +333,7 @@ fn big_integers_are_preserved_exactly() {
             if is_init(message) {
                 return vec![reply_to(message, json!({})).to_string()];
             }
-            // 0 and 9 are placeholders. They are replaced in the text, because `Json` cannot hold such large integers.
+            // `Json` cannot hold such large integers. Use 0 and 9 as placeholders, and replace them after serializing.
             let reply = reply_to(message, json!({ "id": 0, "msg_id": 9 })).to_string();
             let id = ids.next().expect("the sequence is infinite");
             let reply = reply.replace("\"id\":0", &format!("\"id\":{id}"));

@@ -1,5 +1,5 @@
-//! Warns if a run's message log or state log reached its size limit. The state log records the states that nodes report
-//! about themselves.
+//! Warns if a run's message log or state log reached its size limit. Nodes can report their own state on stderr, and
+//! the state log records these reports.
 
 use super::{Run, WarningKind};
 use crate::limits::{
@@ -8,7 +8,8 @@ use crate::limits::{
 use crate::store::{MESSAGES_FILE, STATES_FILE};
 
 impl Run<'_> {
-    /// Adds a single warning if either log was full and had to omit entries.
+    /// Adds a warning if either log was full and had to omit entries. The warning's count is the number of omitted
+    /// entries.
     pub(super) fn warn_if_truncated(&mut self) {
         let omitted_messages = self.net.journal().omitted_message_count();
         let mut limits_reached = Vec::new();

@@ -32,8 +32,7 @@ pub enum WarningKind {
     TextAfterMessage,
     /// A reply that has forbidden fields or lacks required fields.
     MalformedReply,
-    /// A message that reached a waiting client but did not answer its request, because `in_reply_to` was missing or
-    /// wrong.
+    /// A message that a waiting client did not accept as its reply, because `in_reply_to` was missing or wrong.
     NoReply,
     /// A reply that arrived after the client had stopped waiting.
     LateReply,
@@ -45,15 +44,17 @@ pub enum WarningKind {
     MessageBeforeInit,
     /// Output on standard error that was dropped because the node's log was full.
     UnloggedOutput,
-    /// A fault that could not take effect.
+    /// A fault that could not be injected, such as a partition of a one-node cluster.
     IneffectiveFault,
     /// A node that exited by itself during an interactive run (a run that the user controls by hand).
     NodeExited,
-    /// Two nodes that claim to lead the same term. Nodes make such claims in `state` lines on standard error.
+    /// Two nodes that claim to lead the same term. A node reports its role and log by printing `state` lines to
+    /// standard error.
     TwoLeaders,
     /// A log entry that changed after a `state` line had reported it as committed.
     CommittedEntryChanged,
-    /// A committed Kafka offset that decreased or disappeared on the very node that had acknowledged the commit.
+    /// A Kafka offset commit that a node acknowledged and then lost: the same node later returned a lower offset, or
+    /// none.
     CommittedOffsetLost,
     /// Acknowledged transactional writes that never became readable on a node.
     UnreadableWrites,
@@ -61,7 +62,8 @@ pub enum WarningKind {
     Deadlock,
     /// A message that was delivered, but that its sender kept resending until the run ended.
     EndlessRetry,
-    /// A partition or a period of message loss that did not actually drop any message.
+    /// A partition or a period of message loss that was injected but dropped no message. The run therefore did not test
+    /// how the nodes handle that fault.
     UntestedFault,
     /// A simulated run that behaved differently when it was replayed.
     ReplayDiffers,
@@ -92,14 +94,14 @@ pub enum WarningKind {
     /// A recovery check that ended without a result, because a node crashed or sent a malformed reply. The recovery
     /// check follows the run, and tests whether the cluster has recovered from its faults.
     AbortedCheck,
-    /// A read that returned another node's value although no chain of messages could have carried it. The nodes may be
-    /// sharing a file, a socket or memory.
+    /// A read that returned a value written on another node, although no chain of messages could have carried the
+    /// value. The nodes may be sharing a file, a socket or memory.
     SideChannel,
 }
 
 impl WarningKind {
-    /// Only the kinds that concern the protocol and the node processes. Despite its name, this array is incomplete. Use
-    /// [`WarningKind::all`] to get every kind.
+    /// The kinds that concern the protocol and the node processes. Despite its name, this array omits the other kinds.
+    /// Use [`WarningKind::all`] to get every kind.
     ///
     /// Adding the other kinds would be a breaking change, because the array's length is part of its public type.
     pub const ALL: [WarningKind; 18] = [
@@ -355,10 +357,11 @@ impl WarningKind {
         }
     }
 
-    /// Returns whether a warning of this kind proves that the nodes have a bug, even if the verdict is valid. The nodes
-    /// then do not count as a solution to the challenge under test.
+    /// Returns whether a warning of this kind proves that the nodes have a bug. Such a warning means that the challenge
+    /// is not solved, even if the run's verdict is valid.
     pub fn proves_bug(self) -> bool {
-        // After some protocol violations, Maelstrom stops reading the node's output, so the run would fail there.
+        // Certain protocol violations make Maelstrom stop reading the node's output, so the run would fail under
+        // Maelstrom.
         let fails_on_maelstrom = self.is_violation() && self.is_fatal_in_maelstrom();
         fails_on_maelstrom
             // The statuses that are worse than `Slow` are `Stuck` and `Lost`.
@@ -413,8 +416,8 @@ impl WarningKind {
         self.is_fatal_in_maelstrom()
     }
 
-    /// Returns whether this kind is a violation of Maelstrom's protocol. Replying to a client that has already timed
-    /// out is not a violation.
+    /// Returns whether this kind is a violation of Maelstrom's protocol. `ReplyToGoneClient` is fatal in Maelstrom, but
+    /// the protocol allows a reply to a client that has timed out.
     pub fn is_violation(self) -> bool {
         matches!(
             self,
@@ -442,9 +445,10 @@ impl fmt::Display for WarningKind {
     }
 }
 
-/// A problem in a run that needs the user's attention, with its number of occurrences.
+/// A problem that needs the user's attention, and the number of times that it occurred in a run.
 ///
-/// A warning is displayed in the form `n0: 3 late replies, the first: …`.
+/// An example of the displayed form is `n0: 3 late replies, the first: …`. The last part describes the first
+/// occurrence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
     /// What happened.

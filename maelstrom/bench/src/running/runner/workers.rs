@@ -1,8 +1,8 @@
 //! Executes client operations, and records the outcome of each as `ok`, `fail` or `info`.
 //!
-//! A *worker* executes one operation at a time. Every client thread has its own worker. *Extra workers* belong to no
-//! thread, and send manual requests and probes. *Manual requests* come from an interactive user or a schedule. *Probes*
-//! come from the adversary, a nemesis that also acts as a client.
+//! A *worker* executes one operation at a time. Every client thread has its own worker. There are also *extra workers*,
+//! which belong to no thread and send two kinds of requests. *Manual requests* come from an interactive user or from a
+//! file of commands. *Probes* come from the adversary, a nemesis that also acts as a client.
 
 use std::sync::mpsc::Sender;
 use std::time::Duration;
@@ -144,8 +144,8 @@ impl Run<'_> {
             CallOutcome::Error(code, text) => error_warning(code, text, &invocation.f, rules),
             CallOutcome::Reply(_) | CallOutcome::Timeout => None,
         };
-        // After a timeout or an indefinite error, the outcome is normally unknown (`info`). An operation without side
-        // effects, such as a read, can be recorded as failed instead.
+        // After a timeout or an indefinite error, the outcome is normally unknown (`info`). But `rules.idempotent`
+        // lists the operations that have no side effects, such as reads. They can safely be recorded as failed.
         let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
             Kind::Fail
         } else {
@@ -282,7 +282,7 @@ impl Completion {
         }
     }
 
-    /// Creates an `info` completion (an unknown outcome), in the form in which Maelstrom records a client's exception.
+    /// Creates an `info` completion (an unknown outcome) that holds an exception in Maelstrom's format.
     fn exception(invocation: &Invocation, text: &str) -> Completion {
         let cause = Value::map([
             ("type", Value::Symbol(EXCEPTION_CLASS.into())),
@@ -297,9 +297,8 @@ impl Completion {
     }
 }
 
-/// Returns the warning text for an unexpected error reply to the operation named `f`. Returns `None` if a correct node
-/// could also send this error. Such errors include `temporarily-unavailable`, `key-does-not-exist` and
-/// `precondition-failed`.
+/// Returns a warning about an error reply, or `None` if a correct node could also send this error. For example,
+/// `temporarily-unavailable` causes no warning. `f` is the name of the operation.
 fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
     let code = code.as_i64()?;
     let error_code = ErrorCode::from(code);

@@ -1,4 +1,4 @@
-//! Wrappers for file locks and symbolic links. The standard library does not support these features on every platform.
+//! Wrappers for file locks and symbolic links. On some platforms, the standard library does not support these features.
 
 #[cfg(not(unix))]
 pub(super) use stubs::{is_locked, link, lock};

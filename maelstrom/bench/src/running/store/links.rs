@@ -11,8 +11,8 @@ use anyhow::{Context, Result, bail};
 use super::{RunDirectory, files, warnings_for_failed_writes};
 
 impl RunDirectory {
-    /// Points the store's `latest` links at this run. Returns a warning for each link that cannot be updated. Only the
-    /// first call has an effect, because by the time of a second call, the links may already point to a newer run.
+    /// Points the store's `latest` links at this run. Returns a warning for each link that cannot be updated. Calling
+    /// this method again does nothing, because the links may point to a newer run by then.
     pub fn link_latest(&self) -> Vec<String> {
         let (Some(root), Some(workload_directory)) = (&self.root, self.path.parent()) else {
             return Vec::new();
@@ -28,8 +28,9 @@ impl RunDirectory {
         ])
     }
 
-    /// Points the `latest` and `current` links of the store `root` at this run. Use this method if Maelstrom, rather
-    /// than Eddy, wrote the run to a subdirectory of `root`. Returns a warning for each link that cannot be updated.
+    /// Points the `latest` and `current` links of the store `root` at this run. This method is for Maelstrom's runs,
+    /// not for Eddy's own. The run's directory must be inside `root`. Returns a warning for each link that cannot be
+    /// updated.
     pub fn link_from(&self, root: &Path, workload: &str) -> Vec<String> {
         let Ok(relative_path) = self.path.strip_prefix(root) else {
             return Vec::new();
@@ -50,7 +51,7 @@ impl RunDirectory {
         ])
     }
 
-    /// Atomically points a link at this run, using a path relative to the link's directory.
+    /// Atomically makes `link` a symbolic link to this run. The link's target is a relative path.
     pub(super) fn link(&self, link: &Path) -> Result<()> {
         ensure_not_copied_link(link)?;
         let parent = link.parent().unwrap_or(Path::new(""));

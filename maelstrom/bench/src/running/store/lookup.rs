@@ -16,8 +16,8 @@ pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
         .try_fold(results, |value, key| value.get(key))
 }
 
-/// Returns a quantile of the stable latencies in a results map, in milliseconds. A value's stable latency is the time
-/// from its addition until every read returns it.
+/// Returns a quantile of the stable latencies in a results map, in milliseconds. An element's *stable latency* is the
+/// time from when a client adds the element until all reads return it.
 pub fn stable_latency(results: &Value, quantile: f64) -> Option<f64> {
     let latencies = value_at(results, "workload stable-latencies")?.as_map()?;
     let mut latencies = latencies.iter();
@@ -34,7 +34,7 @@ pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
 }
 
 /// Lists the checkers whose verdict is not `valid`, each with the anomalies that it found. Returns `None` if all
-/// checkers passed. This summary is meant for Maelstrom's results, which do not include an explanation of the failure.
+/// checkers passed. Maelstrom's results need this summary because, unlike Eddy's, they do not explain a failure.
 pub fn failed_checkers(results: &Value) -> Option<String> {
     let sections = results.as_map()?.iter();
     let failed_sections =

@@ -2,9 +2,9 @@
 //! store also has symbolic links: `current` points to the run that started last, and `latest` points to the run that
 //! ended last. Each workload has its own `latest` link, too.
 //!
-//! `test.json` is written before a run starts, and `history.edn` is written during the run. A run can therefore be
-//! checked even if its process was killed. [`RunDirectory::state`] reports whether a run is in progress, finished,
-//! aborted or killed.
+//! `test.json` is written before a run starts, and `history.edn` is written during the run. A run's history can
+//! therefore be checked even if the run's process was killed. [`RunDirectory::state`] reports whether a run is still in
+//! progress and, if not, how it ended.
 
 mod files;
 mod links;
@@ -46,10 +46,10 @@ pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
 /// The name of the file that holds the [`RunRecord`].
 const RECORD_FILE: &str = "test.json";
 
-/// The name of the log file in Eddy's runs.
+/// The name of the log file that Eddy, this test harness, writes for a run.
 const EDDY_LOG_FILE: &str = "eddy.log";
 
-/// The name of the log file in Maelstrom's runs.
+/// The name of the log file that Maelstrom writes for a run.
 const MAELSTROM_LOG_FILE: &str = "jepsen.log";
 
 /// The name of the file that holds the reason why a run aborted.
@@ -67,7 +67,7 @@ const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 /// | `history.edn` | every operation | during the run |
 /// | `messages.jsonl` | every message | during the run |
 /// | `states.jsonl` | the states that nodes reported, if any | during the run |
-/// | `logs.jsonl` | the nodes' other stderr lines, with timestamps, if any | during the run |
+/// | `logs.jsonl` | the nodes' timestamped log lines from stderr, if any | during the run |
 /// | `history.txt` | the operations as text, as Maelstrom writes them | after the run |
 /// | `history.jsonl` | the operations as JSON, unless `history.edn` exceeds 20 MB | after the run |
 /// | `failure.txt` | the reason why the run aborted | after a run that aborted |
@@ -75,8 +75,8 @@ const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 #[derive(Debug)]
 pub struct RunDirectory {
     path: PathBuf,
-    /// The root directory of the store, which contains the `latest` and `current` links. This is `None` unless the run
-    /// directory was made by `create`.
+    /// The root directory of the store, which contains the `latest` and `current` links. Only `create` sets this field.
+    /// `at` and `open` leave it `None`.
     root: Option<PathBuf>,
     /// The open `test.json` file. This process holds a lock on the file while the run is in progress.
     lock: Option<File>,
@@ -123,8 +123,8 @@ impl RunDirectory {
         };
         run.root = Some(root.to_owned());
         let current = root.join("current");
-        // If the store was copied from elsewhere, `current` may be a real directory instead of a link. Do not replace
-        // such a directory. `link_latest` warns the user about it later.
+        // If the store was copied from elsewhere, `current` may be a real directory instead of a link. Leave such a
+        // directory in place. The method `link_latest` later warns the user about it.
         if !is_copied_link(&current) {
             run.link(&current)?;
         }
@@ -187,8 +187,8 @@ impl RunDirectory {
         result.with_context(path_text)
     }
 
-    /// Returns a stream that writes the operations of a run to `history.edn`. EDN is the cheapest history format to
-    /// write.
+    /// Returns a stream that writes the operations of a run to `history.edn`. Only this history format is written
+    /// during the run, because it is the cheapest to write.
     ///
     /// # Errors
     ///
@@ -283,8 +283,9 @@ impl RunDirectory {
         self.write(FAILURE_FILE, &format!("{reason}\n"))
     }
 
-    /// Writes `results` to `results.edn` in Maelstrom's format. Writes `json`, which also has Eddy's additional data,
-    /// to `results.json`. Returns a warning for each file that could not be written.
+    /// Writes `results` to `results.edn` in Maelstrom's format. Also writes `results.json` from the argument `json`,
+    /// which holds the same results plus data that only Eddy reports. Returns a warning for each file that could not be
+    /// written.
     pub fn write_results(&self, results: &Results, json: &serde_json::Value) -> Vec<String> {
         warnings_for_failed_writes([
             self.write("results.edn", &format!("{results:#}\n")),

@@ -1,7 +1,7 @@
 //! The interface to the code that renders the HTML pages of a run.
 //!
-//! This crate only stores runs, and the `eddy` crate renders their pages. Tests that depend only on this crate
-//! therefore do not have to compile the rendering code.
+//! This crate stores runs, but the rendering code is in the `eddy` crate. Tests that need only this crate therefore do
+//! not have to compile that code.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use crate::runner::Warning;
 /// The name of the file to which a run writes its messages.
 pub const MESSAGES_FILE: &str = "messages.jsonl";
 
-/// The name of the file that stores the [states](crate::trace::StateLog) that the nodes reported during a run.
+/// The name of the file that stores the nodes' reported [states](crate::trace::StateLog).
 pub const STATES_FILE: &str = "states.jsonl";
 
 /// The name of the file that stores the nodes' timestamped [log lines](crate::trace::LogLine).
@@ -54,5 +54,6 @@ impl<'a> RunSummary<'a> {
 }
 
 /// A function that renders the HTML pages of a run into the given directory. It returns a warning for each page that
-/// could not be rendered. If the caller passes `Results`, the function also records there whether rendering succeeded.
+/// could not be rendered. If the caller passes `Results`, the function also updates them to say whether rendering
+/// succeeded.
 pub type DrawPages = fn(&Path, &RunSummary<'_>, Option<&mut Results>) -> Vec<String>;

@@ -1,5 +1,5 @@
-//! Reads the files of a stored run. The run may come from Eddy (this test harness) or from Maelstrom. Module `upstream`
-//! parses Maelstrom's log file.
+//! Reads the files of a stored run. The run may come from Eddy (this test harness) or from Maelstrom. The `upstream`
+//! module parses Maelstrom's log file.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
@@ -21,7 +21,7 @@ use crate::trace::{Log, StateLog};
 const HISTORY_FILES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
 
 impl RunDirectory {
-    /// Returns the run's record, which holds its parameters. Eddy stores the record in `test.json`. For a Maelstrom
+    /// Returns the *record*, which holds the run's parameters. Eddy stores the record in `test.json`. For a Maelstrom
     /// run, the record is reconstructed from Maelstrom's log. Returns `None` if neither source is available.
     ///
     /// # Errors
@@ -147,8 +147,8 @@ impl RunDirectory {
         if let Some(failure) = self.maelstrom_failure() {
             return RunState::Aborted(failure.to_string());
         }
-        // Eddy keeps the record file locked during a run. Maelstrom has no such file, so check for recent writes to its
-        // log instead.
+        // Eddy keeps the record file locked during a run. A Maelstrom run has no such file, so check for recent writes
+        // to Maelstrom's log instead.
         let is_running = match File::open(self.file(RECORD_FILE)) {
             Ok(record) => files::is_locked(&record),
             Err(_) => {
@@ -181,9 +181,9 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether `history.edn` and `history.txt` have the same number of lines, which shows that the history is
-    /// complete. `history.txt` is written only after the last operation, so its existence shows that the run got that
-    /// far. A full disk could still truncate the files, but not both at the same line.
+    /// Returns whether `history.edn` and `history.txt` have the same number of lines. If they do, the history is
+    /// complete, because `history.txt` is written only after the last operation. A full disk could still truncate the
+    /// files, but then their line counts would differ.
     fn history_line_counts_match(&self) -> bool {
         let [edn_lines, text_lines] =
             ["history.edn", "history.txt"].map(|name| count_lines(&self.file(name)).ok());

@@ -11,8 +11,7 @@ use crate::check::Availability;
 use crate::seed::Seed;
 use crate::workload::{Settings, Workload};
 
-/// The parameters of a run. They contain everything that is needed to check the history later, and to tell this run
-/// from other runs.
+/// The parameters of a run. They are sufficient to check the history later and to identify the run.
 ///
 /// This struct is stored in `test.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -51,7 +50,7 @@ pub struct RunRecord {
     pub latency_ms: f64,
     /// The latency distribution, such as `exponential`.
     pub latency_dist: Option<String>,
-    /// The kinds of fault that were injected, such as `partition`.
+    /// The kinds of faults to inject, such as `partition`.
     #[serde(default)]
     pub faults: Vec<String>,
     /// The mean time between faults, in seconds.
@@ -96,8 +95,8 @@ impl RunRecord {
         (!self.eddy.is_empty()).then_some(self.seed)
     }
 
-    /// Returns the settings that are needed to check the run's history. The workload may reject a stored option value,
-    /// for example if another version of Eddy wrote it. That option then keeps its default.
+    /// Returns the settings that are needed to check the run's history. If the workload rejects the stored value of an
+    /// option, the option keeps its default. This can happen if another version of Eddy wrote the record.
     pub fn settings(&self, workload: &dyn Workload) -> Settings {
         let mut settings = Settings {
             rate: self.rate,
@@ -128,9 +127,9 @@ impl RunRecord {
         (!faults.is_empty()).then(|| faults + &interval)
     }
 
-    /// Returns all options of the run as name-value pairs. The options that every workload has come first, followed by
-    /// the workload-specific options. If two runs have the same program and options, any difference between them is due
-    /// to randomness.
+    /// Returns all options of the run as name-value pairs. The common options come first, followed by the
+    /// workload-specific options. If two runs have the same program and options, any difference between them is due to
+    /// randomness.
     pub fn options(&self) -> Vec<(String, String)> {
         let faults = self.describe_faults().unwrap_or("none".to_owned());
         let distribution = self.latency_dist.as_deref().unwrap_or("constant");
@@ -159,7 +158,7 @@ impl RunRecord {
     }
 }
 
-/// Converts seconds to a duration. An invalid number, such as a negative value in a file, becomes zero.
+/// Converts seconds to a duration. Returns zero if the number is negative or otherwise invalid.
 fn duration_from_secs(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }

@@ -31,21 +31,21 @@ impl RunSummary<'_> {
     /// | `interrupted` | whether the user ended the run early |
     /// | `explanation` | the reason for the verdict, or `null` if there is nothing to explain |
     /// | `story` | the diagnosis (how the anomaly came about), or `null` if there is no anomaly |
-    /// | `node-logs` | the last log lines before the failure, from the affected nodes only |
+    /// | `node-logs` | the last lines that the affected nodes logged before the failure |
     /// | `seed`, `options`, `command` | the parameters of the run, or `null` if they are unknown |
-    /// | `figures` | the metrics, with the same names that a test suite's JSON output uses |
+    /// | `figures` | the metrics, named as in the JSON output of a test suite |
     /// | `latencies` | latency quantiles of successful operations in ms, overall (`all`) and per function (`by-f`) |
-    /// | `warnings` | the run's warnings, followed by the checker's remarks |
+    /// | `warnings` | the run's warnings, followed by the checker's informational remarks |
     /// | `page` | the path of the run's HTML report |
     ///
     /// The nested objects have these keys:
     ///
     /// - `explanation` has `text` and `findings`. Each finding has `anomaly`, `text` and `operations` (a list of
     ///   history indices).
-    /// - `story` has `anomaly`, `headline`, `cause`, `replay` and `events`. `cause` is the kind of cause, and `replay`
-    ///   is the outcome of replaying the run to confirm the cause. Either can be `null`.
-    /// - Each event in `story` has `time-ms`, `place` and `text`. It also has one of three references: `operation` (a
-    ///   history index), `fault` (a history index) or `message` (an ID in `messages.jsonl`).
+    /// - `story` has `anomaly`, `headline`, `cause`, `replay` and `events`. `cause` classifies the root cause. `replay`
+    ///   says whether a replay of the run confirmed that cause. Either can be `null`.
+    /// - Each event in `story` has `time-ms`, `place` (usually a node) and `text`. It also has one of three references:
+    ///   `operation` (a history index), `fault` (a history index) or `message` (an ID in `messages.jsonl`).
     /// - Each line in `node-logs` has `time-ms`, `node` and `text`.
     /// - Each warning has `kind`, `node`, `count` and `first` (a description of the first occurrence).
     pub fn results_json(

@@ -108,7 +108,8 @@ fn state_reflects_lock_and_stored_files() {
     assert_eq!(second_handle.state(), RunState::Finished);
 }
 
-/// Returns the expected record, with its start time copied from the stored record.
+/// Returns `echo_record()` with the start time of `run`. The start time differs in every run, so a test cannot predict
+/// it.
 fn expected_record(run: &RunDirectory) -> RunRecord {
     let started = run.record().unwrap().unwrap().started;
     RunRecord {
@@ -135,7 +136,7 @@ fn history_counts_as_truncated_if_run_did_not_complete() {
     let (_temp_dir, mut run) = temp_run_directory();
     assert!(
         !run.is_history_truncated(),
-        "without a record, the run counts as a Maelstrom run, whose history is complete"
+        "a run without a record is assumed to come from Maelstrom, which writes its whole history at once"
     );
     run.begin(&echo_record()).unwrap();
     assert!(run.is_history_truncated(), "the run is still in progress");
@@ -163,6 +164,7 @@ fn links_point_to_the_newest_run() {
     let (temp_dir, run) = temp_run_directory();
     let store = temp_dir.path().join("store");
     let target = run.path().canonicalize().unwrap();
+    // `current` points to the run that started last, and `latest` points to the run that finished last.
     assert_eq!(store.join("current").canonicalize().unwrap(), target);
     assert!(!store.join("latest").exists());
     assert_eq!(run.write_history(&history(ECHO_HISTORY)), NO_WARNINGS);
@@ -197,8 +199,8 @@ fn settings_round_trip_through_record() {
     let mut record = RunRecord::new("kafka", &settings, Seed(7));
     let restored_settings = record.settings(&Kafka);
     assert_eq!(format!("{restored_settings:?}"), format!("{settings:?}"));
-    // Another version of Eddy may have written a value that this version rejects. The option then falls back to its
-    // default.
+    // Another version of the harness may have written a value that this version rejects. The option then falls back to
+    // its default.
     record.options.insert("key-count".into(), "many".into());
     assert_eq!(record.settings(&Kafka).options.text("key-count"), "10");
 }
@@ -250,8 +252,8 @@ fn results_json_includes_run_details() {
     assert_eq!(json["page"], "store/index.html");
 }
 
-/// The start of a Maelstrom log. A real log lists many options whose values cannot be parsed, and this excerpt includes
-/// two such options.
+/// The start of a Maelstrom log. In a real log, many options have values that the store cannot parse. This excerpt
+/// includes two such options.
 const MAELSTROM_LOG_START: &str = r#"2024-01-06 15:07:51,693{GMT}	INFO	[jepsen test runner] jepsen.core: Command line:
 lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition -- --slow
 2024-01-06 15:07:51,735{GMT}	INFO	[jepsen test runner] jepsen.core: Running test:

@@ -29,13 +29,13 @@ pub const MAELSTROM_STORE: &str = "upstream/store";
 /// middle of the log only lists operations.
 const EXCERPT_BYTES: u64 = 256 * 1024;
 
-/// A Maelstrom run counts as in progress until its log has been idle for this long. (Eddy holds a file lock while a run
-/// is in progress, but Maelstrom does not.) The limit is generous because even a healthy run has silent periods: the
-/// 10 s before the final reads, and the analysis.
+/// A Maelstrom run is assumed to be in progress until its log has been idle for this long. (Eddy holds a file lock
+/// while a run is in progress, but Maelstrom does not.) The limit is generous, because even a healthy run has silent
+/// periods. For example, Maelstrom waits 10 s before the final reads, and is silent while it checks the history.
 const MAX_LOG_IDLE_TIME: Duration = Duration::from_secs(60);
 
-/// A warning quotes at most this many characters of an error. Errors can be long, because they include the whole
-/// offending message.
+/// An error from the log is truncated to this many characters when it is quoted in a warning. Errors can be long,
+/// because they include the node's whole invalid message.
 const MAX_ERROR_CHARS: usize = 160;
 
 /// The names of the workload-specific options.
@@ -46,7 +46,8 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
     "max-writes-per-key",
 ];
 
-/// Reconstructs a run's parameters from its log. Returns `None` if the file cannot be read or is not a Maelstrom log.
+/// Reconstructs a `RunRecord` (the parameters of a run) from the run's log. Returns `None` if the file cannot be read
+/// or is not a Maelstrom log.
 pub(super) fn read_record(log: &Path) -> Option<RunRecord> {
     let text = read_excerpt(log, SeekFrom::Start(0))?;
     let (_, test_options) = text.split_once("Running test:\n")?;
@@ -210,8 +211,8 @@ impl Options {
         self.0.get(name)?.as_number()
     }
 
-    /// Returns an option's value as text. Clojure prints a Java object, such as a timestamp, as a tagged vector that
-    /// ends with the object's text. In that case, only the text is returned.
+    /// Returns an option's value as text. If the value is a Java object, such as a timestamp, Clojure prints it as a
+    /// tagged vector. The vector's last element is the object's string form, so only that element is returned.
     fn text(&self, name: &str) -> Option<String> {
         match self.0.get(name)? {
             Value::Nil => None,

@@ -18,8 +18,7 @@ pub(super) struct Call {
     f: &'static str,
     /// The request field that carries the operation's value, or `None` if the request carries no value.
     field: Option<&'static str>,
-    /// Extracts the result from the reply. If this is `None`, the operation completes with the value that it was
-    /// invoked with.
+    /// Extracts the result from the reply. If this is `None`, the completion repeats the invocation's value.
     parse_result: Option<ResultParser>,
 }
 
@@ -61,10 +60,11 @@ impl Call {
     }
 }
 
-/// A client for operations whose value is a map. Each map entry except `node` becomes a field of the request.
+/// A client for operations whose value is a map. Each entry of the map becomes a field of the request, except for
+/// `node`, which names the recipient.
 ///
-/// `P` is a function that takes the operation's name and the reply, and extracts the result fields. The client adds
-/// those fields to the operation's value.
+/// `P` is a function that parses the reply. The function receives the operation's name and the reply's fields, and
+/// returns the entries to add to the operation's value.
 pub(super) struct MapClient<P>(pub P);
 
 /// The result fields to add to an operation's value, or an error if the reply is malformed.
@@ -135,8 +135,8 @@ impl Client for CallTable {
     }
 }
 
-/// Returns two phases. In the main phase, any free thread runs the next operation from `stream`. In the final phase,
-/// every thread reads once.
+/// Returns a workload's two phases. In the main phase, any idle client thread runs the next operation from `stream`. In
+/// the final phase, every thread reads once.
 pub(super) fn phases_with_final_reads(
     settings: &Settings,
     stream: impl Stream + 'static,
@@ -146,9 +146,9 @@ pub(super) fn phases_with_final_reads(
         .then(FinalPhase::once_per_thread(read))
 }
 
-/// Returns the phases of a workload that tests a set. The main phase is an even mix of reads and writes. The writes use
-/// the operation name `write_function`, and add the elements 0, 1, 2, and so on. In the final phase, every thread reads
-/// the set once.
+/// Returns the phases of a workload that tests a set. The main phase is an even mix of reads and writes. The writes add
+/// the elements 0, 1, 2, and so on. `write_function` is their operation name, such as `add`. In the final phase, every
+/// thread reads the set once.
 pub(super) fn phases_for_set_workload(settings: &Settings, write_function: &'static str) -> Phases {
     let mut values = 0_u64..;
     let stream = move |rng: &mut ChaCha8Rng| {
@@ -161,9 +161,9 @@ pub(super) fn phases_for_set_workload(settings: &Settings, write_function: &'sta
     phases_with_final_reads(settings, stream)
 }
 
-/// Converts `access` into an operation on a set. An access is a read or write that comes from the *adversary*, a
-/// nemesis that also sends requests. A write gets the operation name `write_function`. The key in `access` is ignored,
-/// because a set has no keys.
+/// Converts `access` into an operation on a set. An access is an abstract read or write. It comes from the *adversary*,
+/// a nemesis that sends its own client requests. `write_function` is the operation name to use for a write. The key in
+/// `access` is ignored, because a set has no keys.
 pub(super) fn probe_for_set_workload(access: Access, write_function: &'static str) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),

@@ -18,7 +18,7 @@ impl fmt::Display for Malformed {
 }
 
 /// Reads the fields of a reply. The caller *takes* each field that it expects, and then calls `end`, which reports any
-/// remaining field as an error. This strictness tells a node's author when the node replies with the wrong fields.
+/// remaining field as an error. Being this strict helps a node's author notice incorrect fields.
 pub struct Fields<'a> {
     body: &'a Map<String, Json>,
     taken_fields: Vec<&'static str>,
@@ -95,8 +95,8 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Takes the field `name`, which must be a list. JSON's `null` is also accepted, because it can stand for an empty
-    /// list. It is returned as EDN's `nil`.
+    /// Takes the field `name`, which must be a list. Also accepts `null`, which can stand for an empty list, and
+    /// converts it to EDN's `nil`.
     pub fn take_list(&mut self, name: &'static str) -> Result<Value, Malformed> {
         match self.take_any(name)? {
             value @ (Value::Vector(_) | Value::Nil) => Ok(value),

@@ -9,8 +9,8 @@ use crate::check::{Contradiction, Figure, Finding, Verdict};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The Markdown page that describes every anomaly. The page itself is `docs/anomalies.md`, which is outside this
-/// package. A symlink makes it part of the package.
+/// The Markdown page that describes every anomaly. The included path is a symlink to `docs/anomalies.md`, because that
+/// file is outside this Cargo package.
 const ANOMALY_REFERENCE: &str = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/anomalies.md"));
 
 /// Looks up the descriptions of one workload's anomalies in `ANOMALY_REFERENCE`.
@@ -59,9 +59,11 @@ impl AnomalyCatalog {
     }
 }
 
-/// Finds the requests whose last attempt did not succeed, and returns the invocations of those attempts, sorted by
-/// node. Each item of `attempts` is an invocation and its completion, if any. Two attempts belong to the same request
-/// if they have the same function and value.
+/// Finds the requests that remain *unanswered*, which means that their last attempt did not succeed. Returns the
+/// invocation of each such attempt, sorted by node.
+///
+/// A client may attempt the same request several times. All attempts with the same `f` and `value` count as one
+/// request. Each item of `attempts` is an invocation and its completion, if any.
 pub(super) fn unanswered_requests<'a>(
     attempts: impl Iterator<Item = (&'a Operation, Option<&'a Operation>)>,
 ) -> impl Iterator<Item = &'a Operation> {
@@ -81,8 +83,8 @@ pub(super) fn unanswered_requests<'a>(
     unanswered.into_values()
 }
 
-/// Returns an example of an anomaly that involves one operation. The example consists of `text` and a reference such as
-/// `(operation 17 at 3.214 s)`.
+/// Creates an `Example` (one occurrence of an anomaly) that involves a single operation. Its text is `text`, followed
+/// by a reference such as `(operation 17 at 3.214 s)`.
 pub(super) fn example_at(operation: &Operation, text: &str) -> Example {
     let text = format!("{text} ({})", cite_without_process(operation));
     Example::new(text, [operation.index])
@@ -111,7 +113,7 @@ pub(super) struct Report {
     /// The groups of operations that contradict each other.
     pub contradictions: Vec<Contradiction>,
     /// Why the run was not a meaningful test, for example because no node replied. This is `None` for a normal run. If
-    /// there is such a reason, a run without findings gets the verdict unknown instead of valid.
+    /// this field is set and there are no findings, the verdict is `Unknown` instead of `Valid`.
     pub untested_reason: Option<String>,
     pub metrics: Vec<Figure>,
     pub charts: Vec<Chart>,
@@ -160,8 +162,8 @@ impl Report {
 
 /// Implements `Analysis` for a struct that has a `Report` in its field `report`.
 ///
-/// The argument `requires_complete_run` is the name of an anomaly that is conclusive only if the run finished. An
-/// interrupted run can show this anomaly even if the nodes are correct, so `proves_anomaly` ignores it.
+/// `requires_complete_run` names an anomaly that even correct nodes can show if a run is interrupted. `proves_anomaly`
+/// is used for interrupted runs, so it ignores this anomaly.
 macro_rules! impl_analysis_from_report {
     ($analysis:ty, requires_complete_run: $anomaly:literal) => {
         impl $crate::check::Analysis for $analysis {

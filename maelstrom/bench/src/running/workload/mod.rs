@@ -64,7 +64,7 @@ pub type AnyWorkload = Arc<dyn Workload>;
 /// The definition of one kind of test.
 ///
 /// A workload is stateless. The state of a run lives in the workload's clients and in its operation generators (see
-/// [`Phases`]). One workload value can therefore serve any number of concurrent runs.
+/// [`Phases`]). One instance of a workload can therefore serve any number of concurrent runs.
 pub trait Workload: Send + Sync {
     /// Returns the name used on the command line and in paths, such as `lin-kv`.
     fn name(&self) -> &str;
@@ -72,8 +72,8 @@ pub trait Workload: Send + Sync {
     /// Returns a one-line description of the operations and the required guarantee.
     fn summary(&self) -> &str;
 
-    /// Returns the Markdown page that documents the protocol. The page has example messages, the checker's
-    /// requirements, Fly.io's challenges for the workload, and hints. `eddy workloads NAME` prints the page.
+    /// Returns the Markdown page that documents the protocol. The page contains example messages, the checker's
+    /// requirements, the related Fly.io challenges, and hints. The command `eddy workloads NAME` prints the page.
     fn protocol(&self) -> &str;
 
     /// Returns machine-readable descriptions of the protocol's requests. The user interface builds its input forms from
@@ -122,33 +122,35 @@ pub trait Workload: Send + Sync {
     }
 
     /// Returns the operation that is equivalent to sending `request` to `node`, or `None` if there is no such
-    /// operation. When a user sends a request by hand, the harness uses this method to record the request in the
-    /// history, so that it gets checked.
+    /// operation. When a user sends a request by hand, the harness records this operation in the history, so that the
+    /// checker sees it.
     fn operation(&self, _node: &str, _request: &Json) -> Option<Invocation> {
         None
     }
 
-    /// Translates one read or write of the [adversary](crate::nemesis::Adversary) into this workload's operations on
-    /// `node`. The adversary is a nemesis that sends its own requests in addition to injecting faults.
+    /// Translates `access`, a generic read or write, into this workload's operations on `node`. The
+    /// [adversary](crate::nemesis::Adversary) uses this method. The adversary is a nemesis that injects faults and also
+    /// sends requests of its own.
     ///
     /// A single client performs the returned operations in order, and stops at the first operation that does not
-    /// succeed. The adversary never writes the same value twice, and it never uses the same keys or values as the
-    /// workload's own traffic.
+    /// succeed. The adversary never writes the same value twice. Its keys and values also differ from those in the
+    /// workload's regular operations.
     ///
-    /// The default implementation returns no operations. The adversary then sends no requests, and attacks only the
-    /// workload's own traffic.
+    /// The default implementation returns no operations. The adversary then sends no requests, and only injects faults.
     fn probe(&self, _access: Access, _node: &str, _settings: &Settings) -> Vec<Invocation> {
         Vec::new()
     }
 
-    /// Returns whether `completion`, a successful write from [`Workload::probe`], proves that the cluster made
-    /// progress. If so, the adversary injects its faults right after the write.
+    /// Returns whether a successful write proves that the cluster made progress. `completion` is the result of a write
+    /// that [`Workload::probe`] returned. If the write proves progress, the adversary injects its faults right
+    /// afterward.
     fn shows_progress(&self, _completion: &Operation) -> bool {
         true
     }
 
-    /// Returns the rate of the workload's own traffic. The user can change this rate during a run. The default unit is
-    /// operations per second, but a workload can use another unit, such as a fraction of the cluster's capacity.
+    /// Returns the rate at which the workload generates operations. The user can change this rate during a run. The
+    /// default unit is operations per second, but a workload can use another unit, such as a fraction of the cluster's
+    /// capacity.
     fn traffic(&self, settings: &Settings) -> f64 {
         settings.rate
     }
@@ -167,7 +169,7 @@ pub trait Workload: Send + Sync {
     }
 
     /// Returns whether [`Workload::set_up`] returns the same request for every node. If so, the harness builds the
-    /// request only once. That matters in a large cluster, where the request can be large too.
+    /// request only once. This matters because the request can grow with the size of the cluster.
     fn has_common_set_up(&self) -> bool {
         false
     }
@@ -197,8 +199,8 @@ pub struct Scale {
     pub rate: u32,
     /// The length of a run, in seconds. In a simulated run, this is virtual time.
     pub seconds: u32,
-    /// Whether solutions usually elect a leader. If they do, the adversary (a nemesis that targets the leader) finds
-    /// most of their bugs.
+    /// Whether solutions to this workload usually elect a leader. In such solutions, most bugs are found by the
+    /// adversary, a nemesis that targets the leader.
     pub has_leader: bool,
 }
 
@@ -276,8 +278,8 @@ pub struct SetUp {
 /// The rules that determine an operation's outcome when a request gets an error reply or times out.
 #[derive(Clone, Debug)]
 pub struct Rules {
-    /// Whether each error reply or timeout is classified as a definite or an indefinite failure. If `false`, every
-    /// error is instead recorded as an exception, and the outcome of the operation is unknown.
+    /// If `true`, each error reply or timeout is classified as either a definite or an indefinite failure. If `false`,
+    /// each is recorded as an exception, and the outcome of the operation is unknown.
     pub handles_errors: bool,
     /// The names of the operations that have no side effects, such as `read`. If such an operation gets no reply, it is
     /// recorded as `fail` instead of `info`.
@@ -289,8 +291,8 @@ pub struct Rules {
 }
 
 impl Default for Rules {
-    /// Returns the default rules: errors are classified, no operation is idempotent, clients are not reused, and
-    /// requests time out after 5 s.
+    /// Returns the default rules: errors are classified, no operation is listed as idempotent, clients are not reused,
+    /// and requests time out after 5 s.
     fn default() -> Rules {
         Rules {
             handles_errors: true,

@@ -4,8 +4,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-/// The description of a request that nodes must answer. It has enough detail to generate a form in which a user can
-/// enter such a request.
+/// The description of a request that nodes must answer. A user interface can use it to generate an input form for the
+/// request.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RequestSpec {
@@ -13,7 +13,7 @@ pub struct RequestSpec {
     pub request: Json,
     /// The reply to the example request, without `in_reply_to`.
     pub reply: Json,
-    /// The request's fields, except for `type`, in the order in which the form shows them.
+    /// The request's fields, except for `type`, in display order.
     #[serde(default)]
     pub fields: Vec<FieldSpec>,
     /// Who sends this request during a test run.
@@ -29,7 +29,7 @@ pub struct FieldSpec {
     pub name: String,
     /// A short description of the value.
     pub about: String,
-    /// Whether each request needs a new value that no earlier request has used.
+    /// Whether this field must have a new, previously unused value in each request.
     #[serde(default, rename = "new")]
     pub is_new: bool,
 }
@@ -41,7 +41,7 @@ pub enum Source {
     /// A client, which sends the request as part of an operation.
     #[default]
     Client,
-    /// The test harness (the test bench), which sends the request to set up a node.
+    /// The test harness, also called the bench. It sends the request while it sets up a node.
     Bench,
 }
 

@@ -45,8 +45,8 @@ impl Settings {
         }
     }
 
-    /// Returns the default settings for `workload`, with an empty node list. Use them to check a history if the
-    /// settings of its run are unknown.
+    /// Returns the default settings for `workload`, with an empty node list. They are meant for checking a history
+    /// whose original settings are unknown.
     pub fn with_unknown_nodes(workload: &dyn Workload) -> Settings {
         Settings::new(workload, Vec::new())
     }
@@ -57,9 +57,8 @@ impl Settings {
         Self::with_unknown_nodes(workload)
     }
 
-    /// Returns an error if there are fewer client threads than nodes. The error message starts with `reason`, which
-    /// says why the workload needs a thread for every node. It ends with a recommendation to use `suggested_threads`
-    /// threads per node.
+    /// Returns an error if there are fewer client threads than nodes. `reason` says why the workload needs a thread for
+    /// every node. The error message gives that reason, and recommends `suggested_threads` threads per node.
     pub(super) fn require_thread_per_node(
         &self,
         reason: &str,
@@ -76,8 +75,8 @@ impl Settings {
         }
     }
 
-    /// Returns the node that a client talks to, given the client's process ID. Returns `None` if the nodes are unknown
-    /// or the thread count is 0.
+    /// Returns the node that a client talks to. `process` is the client's process number in the history. Returns `None`
+    /// if the nodes are unknown or the thread count is 0.
     pub fn node_of(&self, process: u64) -> Option<&str> {
         let thread = process.checked_rem(self.concurrency as u64)? as usize;
         let node = thread.checked_rem(self.nodes.len())?;

@@ -17,8 +17,8 @@ use anyhow::{Context, Result};
 use super::{Reduction, Run, tally};
 use crate::panics::catch_panic_quietly;
 
-/// The state of one call of a test's closure. The closure may start several runs, and `reduction.run` is the index of
-/// the run to reduce.
+/// The state of a single call to a test's closure. The closure may start several runs, and `reduction.run` is the index
+/// of the run to reduce.
 #[derive(Default)]
 struct Call {
     reduction: Reduction,
@@ -47,7 +47,7 @@ pub(super) fn with_reduction<T>(reduction: Reduction, scenario: impl FnOnce() ->
     result
 }
 
-/// Calls the closure `scenario` as a probe: aborts it as soon as the reduced run has finished, and returns that run.
+/// Calls the closure `scenario`, and aborts the closure as soon as the reduced run has finished. Returns that run.
 ///
 /// # Errors
 ///
@@ -60,7 +60,7 @@ pub(super) fn replay(scenario: &dyn Fn(), reduction: &Reduction) -> Result<Run> 
     }));
     // `intercept` aborts the closure by unwinding, so a panic is expected here.
     let _ = catch_panic_quietly(scenario);
-    // Discard the statistics of the probe's runs.
+    // Discard the statistics that were recorded during the closure's runs.
     tally::take_seed_record();
     CALL.take()
         .and_then(|call| call.reduced_run)
@@ -72,8 +72,8 @@ pub(super) fn is_probing() -> bool {
     CALL.with_borrow(|call| call.as_ref().is_some_and(|call| call.is_probe))
 }
 
-/// Wraps a simulation that is about to start. Passes `simulate` the reduction if this is the run to reduce, and `None`
-/// otherwise.
+/// Starts a run by calling `simulate`. The argument to `simulate` is the reduction if this is the run to reduce, and
+/// `None` otherwise.
 ///
 /// During a probe, this function does not return the reduced run. Instead, it saves the run and unwinds to [`replay`].
 pub(super) fn intercept(simulate: impl FnOnce(Option<Reduction>) -> Run) -> Run {

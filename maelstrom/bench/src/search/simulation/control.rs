@@ -1,5 +1,5 @@
-//! Lets a test inject network faults directly, instead of scheduling them through a nemesis. The test does this in an
-//! async function, called a *fault script*.
+//! Lets a test inject network faults directly, instead of scheduling them through a nemesis. The test injects the
+//! faults from an async function, which is called a *fault script*.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +23,7 @@ impl NetworkControl {
         self.cut_links(links)
     }
 
-    /// Blocks the messages that `receivers` would get from `senders`, until the returned guard is dropped.
+    /// Blocks all messages from `senders` to `receivers`, until the returned guard is dropped.
     pub fn cut_one_way(&self, receivers: &[usize], senders: &[usize]) -> Cut {
         self.cut_links(
             receivers

@@ -1,13 +1,13 @@
-//! Delta debugging shrinks the input of a failing test, where the input is a list of items. It tries to remove
-//! progressively smaller chunks of the list. If the test still fails without a chunk, the chunk stays removed. See
-//! Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input", 2002.
+//! Implements delta debugging. Given a list that makes a test fail, it searches for a shorter list that still does. The
+//! search tries to remove progressively smaller chunks of the list. If the test still fails without a chunk, the chunk
+//! stays removed. See Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input", 2002.
 
 /// The outcome of testing a shorter list.
 pub(super) enum TestOutcome<T> {
-    /// The test still fails. The vector contains the items that the test actually used. A test does not have to use
-    /// every item that it is given.
+    /// The test still fails. The vector contains the items that the test actually used. The test may ignore some of its
+    /// input.
     Fails(Vec<T>),
-    /// The test passes, or fails in a different way.
+    /// The original failure is gone. A test that now fails in a different way also counts as passing.
     Passes,
     /// The test did not run because the search has used up its budget. The search must end.
     OutOfBudget,
@@ -24,7 +24,7 @@ pub(super) fn delta_debug<T: Clone>(
     loop {
         chunk_size = chunk_size.div_ceil(2);
         // Count the untried items at the end of the list instead of storing an index. An index could go stale, because
-        // a failing test may also drop items that precede the chunk.
+        // `TestOutcome::Fails` may also omit items that precede the chunk.
         let mut untried_count = items.len();
         while untried_count > 0 {
             let start = items.len() - untried_count;

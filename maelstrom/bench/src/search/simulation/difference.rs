@@ -8,7 +8,8 @@ use crate::trace::{MessageRow, MessageTable};
 /// The maximum number of characters to show from a message body.
 const BODY_CHARS_MAX: usize = 100;
 
-/// If two bodies differ, the excerpts start this many bytes before the first differing byte.
+/// If two bodies differ, the output shows an excerpt of each. The excerpts start this many bytes before the first
+/// differing byte.
 const CONTEXT_BYTES: usize = 50;
 
 /// Compares two message logs in the format of `messages.jsonl`. Returns a description of the first difference, or
@@ -22,8 +23,8 @@ pub fn first_differing_message(original: &[u8], replay: &[u8]) -> Result<Option<
         return Ok(None);
     }
     let mut tables = [MessageTable::read(original)?, MessageTable::read(replay)?];
-    // Align the two logs on their first messages. Their time origins may differ. Times are normally relative to the end
-    // of setup, but a run that aborted during setup has a different origin.
+    // Shift the replay's times so that both logs start at the same time. Times are normally measured from the end of
+    // the cluster's setup. If a run aborted during setup, its times are measured from a different point.
     if let [Some(start), Some(replay_start)] = tables
         .each_ref()
         .map(|table| Some(table.rows.first()?.sent_us))

@@ -1,13 +1,14 @@
 //! Builds tiny excerpts of a failing run. The *shrinker* uses them in its search for a smaller run that still fails.
 //!
 //! The *witnesses* are the operations that demonstrate the failure. An *excerpt* keeps only the witnesses, a few
-//! earlier writes, and the faults that were active around the witnesses. A *trial* replays the run with only those
-//! parts.
+//! earlier writes, and the faults that were active around the witnesses. A *trial* replays an excerpt to see whether it
+//! still fails.
 //!
 //! The shrinker also uses delta debugging, which assumes that a run still fails after an irrelevant operation is
 //! removed. That assumption is false if nodes have random timeouts. Every change then leads to different elections, so
-//! a trial reproduces the failure only by chance. An excerpt removes nearly everything at once, so it is enough if a
-//! single trial reproduces the failure. Each excerpt is tried several times with different random numbers.
+//! a trial reproduces the failure only by chance. Delta debugging needs many such lucky trials. An excerpt needs only
+//! one, because it removes nearly everything at once. Each excerpt is tried several times with different random
+//! numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -28,20 +29,22 @@ const CONTEXT_SIZES: [usize; 3] = [0, 2, 4];
 /// waste budget that delta debugging needs.
 const RETRIES: usize = 24;
 
-/// A retry moves the operations away from the last fault by this much time. Operations before the fault run earlier,
-/// and operations after the fault run later.
+/// The extra time that a retry leaves between the operations and the last fault. Operations before the fault run this
+/// much earlier, and operations after the fault run this much later.
 ///
 /// With this margin, a write is replicated before the fault begins, and a typical election ends before the next read. A
 /// much larger margin would let lagging nodes catch up, which would hide the failure.
 const FAULT_MARGIN: Duration = Duration::from_millis(500);
 
-/// The operations and faults that demonstrate a run's failure. Both are identified by position: the run's first
-/// operation is operation 0, and its first fault is fault 0.
+/// The witnesses of a failure, together with the related writes and faults. Operations and faults are identified by
+/// position: the run's first operation is operation 0, and its first fault is fault 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Witnesses {
     /// One set of operations for each of the [`CONTEXT_SIZES`]. Each set contains the witnesses and the writes that
-    /// precede them. A *pinned* operation is replayed at a fixed time on a fixed thread. `None` marks an operation that
-    /// cannot be pinned.
+    /// precede them.
+    ///
+    /// An operation is stored in *pinned* form, which fixes its time and thread for a replay. `None` marks an operation
+    /// that has no such form.
     operation_sets: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
     /// The faults that were active between the first and last witnesses, with their time intervals.
     faults: BTreeMap<usize, RangeInclusive<Duration>>,
@@ -57,7 +60,7 @@ pub(super) struct Excerpt {
 }
 
 impl Witnesses {
-    /// Collects the witnesses from a history. `witness_indices` holds the indices of their history entries, and
+    /// Collects the witnesses from a history. `witness_indices` holds the history indices of the witnesses, and
     /// `thread_count` is the number of client threads in the run.
     pub fn of(history: &History, witness_indices: &[usize], thread_count: usize) -> Witnesses {
         let mut witnesses = Witnesses {
@@ -87,8 +90,8 @@ impl Witnesses {
         }
         if let Some((&from, &to)) = times.first().zip(times.last()) {
             let faults = fault_intervals(history);
-            // A fault that affects several nodes has one interval per node, but starts with a single history entry. The
-            // faults are therefore numbered by these entries, not by their intervals.
+            // A fault that affects several nodes has one interval per node, but starts with a single history entry. To
+            // find a fault's position, count the earlier start entries instead of the earlier intervals.
             let start_indices: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
             let active_faults = faults.iter().filter(|fault| fault.overlaps(from, to));
             witnesses.faults = active_faults
@@ -103,9 +106,11 @@ impl Witnesses {
 
     /// Returns the excerpts in the order in which they should be tried.
     ///
-    /// `main_phase_ops` is the number of operations in the run's main phase. Later operations, such as the final reads,
-    /// belong to the final phase. Excerpts omit these operations, because every trial runs the final phase anyway.
+    /// A run has a main phase, followed by a final phase that contains operations such as the final reads.
+    /// `main_phase_ops` is the number of operations in the main phase. Excerpts omit all later operations, because
+    /// every trial runs the final phase anyway.
     pub fn excerpts(&self, main_phase_ops: usize) -> Vec<Excerpt> {
+        // Skip a set if any of its operations could not be pinned.
         let mut operation_sets: Vec<Vec<PinnedOperation>> = self
             .operation_sets
             .iter()
@@ -121,6 +126,7 @@ impl Witnesses {
             .retain(|operations| !operations.is_empty() && 2 * operations.len() <= main_phase_ops);
         operation_sets.dedup();
         let last_fault = self.faults.last_key_value();
+        // Try the last fault alone, and then all faults that were active around the witnesses.
         let mut fault_sets: Vec<BTreeSet<usize>> = vec![
             last_fault.iter().map(|(position, _)| **position).collect(),
             self.faults.keys().copied().collect(),

@@ -1,4 +1,4 @@
-//! Explains a simulated run as a list of events.
+//! Explains a simulated run by listing its important events.
 
 use super::shrink::Replay;
 use super::{Reduction, Run, closure};
@@ -11,7 +11,7 @@ pub use crate::explanation::EVENTS_MAX;
 /// Returns one line for each event that led to the run's anomaly, in chronological order. If there is no anomaly, the
 /// lines list the run's faults and its first few operations.
 ///
-/// The run must have recorded all messages.
+/// The simulation must have recorded all of the run's messages.
 pub fn story(run: &Run) -> Vec<String> {
     explanation_of(run).lines()
 }
@@ -19,6 +19,8 @@ pub fn story(run: &Run) -> Vec<String> {
 /// Explains a failing run, and verifies the suspected cause by replaying the run. `simulate` must produce the same run
 /// on every call. Returns `None` if the run cannot be replayed, or if there is no anomaly to explain.
 pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
+    // A `Reduction` selects which operations and faults to keep. The default keeps all of them. `closure::replay` calls
+    // `simulate` and intercepts the resulting run, so the return value of `simulate` is not needed.
     let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
     replay_and_explain(Reduction::default(), &replay)?
         .results
@@ -45,7 +47,8 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
     Some(run)
 }
 
-/// Returns an explanation of a run, regardless of its verdict.
+/// Explains a run without replaying it. If there is no anomaly, the explanation lists the run's faults and its first
+/// few operations.
 pub(super) fn explanation_of(run: &Run) -> Explanation {
     let table = run.message_table();
     let (results, history) = (run.results(), run.history());

@@ -1,4 +1,4 @@
-//! The kinds of fault that a swarm can inject, and the sampling of each fault's severity and timing. A *swarm* is a
+//! Lists the kinds of fault that a swarm can inject, and samples each fault's severity and timing. A *swarm* is a
 //! series of runs, each with a random configuration.
 
 use std::time::Duration;
@@ -11,8 +11,8 @@ use crate::nemesis::{
 };
 use crate::seed::ChaCha8Rng;
 
-/// The mean duration of a *brief* fault is sampled from 1 ms up to this many milliseconds. A brief fault can end while
-/// a message is still in flight.
+/// The upper limit on the mean duration of a *brief* fault, in milliseconds. Such a fault is so short that it can end
+/// while a message is still in flight.
 const BRIEF_MS_MAX: u64 = 50;
 
 /// A kind of fault.
@@ -78,7 +78,7 @@ impl FaultKind {
         )
     }
 
-    /// Returns the name of this kind for display. The name also selects the random number stream for this kind.
+    /// Returns the display name of this kind. The name is also used to derive this kind's random number stream.
     pub(super) fn name(self) -> &'static str {
         match self {
             FaultKind::Partition => "partition",
@@ -105,13 +105,13 @@ impl FaultKind {
         }
     }
 
-    /// Samples a severity and a timing for a fault of this kind. `end` marks the end of the period in which faults are
-    /// injected. The timing follows one of three patterns: the fault recurs, recurs but is brief each time, or occurs
-    /// once.
+    /// Samples a severity and a timing for a fault of this kind. `end` is the time at which fault injection stops.
+    /// There are three possible timings: a recurring fault, a recurring brief fault, and a one-time fault.
     pub(super) fn sample(self, end: Duration, rng: &mut ChaCha8Rng) -> ScheduledFault {
         let end_ms = end.as_millis() as u64;
         let severity = rng.random::<f64>();
         let interval = ms(rng.random_range(500..=1000.max(end_ms / 3)));
+        // `Timing::Every` takes the mean length of a healthy period and the mean length of a faulty period.
         let timing = match rng.random_range(0..3) {
             0 => Timing::Every(interval, interval),
             1 => Timing::Every(interval, ms(rng.random_range(1..=BRIEF_MS_MAX))),

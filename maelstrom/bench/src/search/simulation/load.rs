@@ -14,7 +14,7 @@ use crate::workload::{AnyWorkload, Settings, Topology, Workload};
 #[derive(Clone, Debug)]
 pub struct Load {
     pub(super) workload: AnyWorkload,
-    /// The settings that do not depend on the nodes or the network.
+    /// The workload's settings. Those that depend on the nodes or the network are filled in later.
     pub(super) settings: Settings,
     pub(super) fault_free_tail: Duration,
     /// The number of client threads, or `None` for the workload's default.
@@ -100,9 +100,9 @@ impl Load {
         self
     }
 
-    /// Adds a *scripted client*, which sends these operations to `node` in order. If a load has any scripted clients,
-    /// the workload generates no random operations. The final phase (such as the final reads) then runs only if you set
-    /// a [`final_operation`](Load::final_operation).
+    /// Adds a *scripted client*, which sends `operations` to `node`, one after another. If a load has any scripted
+    /// clients, the workload generates no random operations. The final phase (such as the final reads) then runs only
+    /// if you set a [`final_operation`](Load::final_operation).
     ///
     /// Each operation is written as in a history: the function name followed by an EDN value, such as `write [0 1]`.
     ///
@@ -126,8 +126,8 @@ impl Load {
     /// Assigns each scripted client to a thread, and sets the concurrency to the number of threads. Returns `None` if
     /// there are no scripted clients.
     ///
-    /// Thread `i` always sends to node `i % node_count`, so every node has the same number of threads. If a node has
-    /// fewer clients than threads, the extra threads stay idle.
+    /// Thread `i` always sends to node `i % node_count`. Threads are therefore added in groups of `node_count`, one for
+    /// each node. A thread that gets no client stays idle.
     pub(super) fn build_script(&mut self, node_count: usize) -> Option<Script> {
         if !self.has_scripted_clients() {
             return None;

@@ -119,7 +119,8 @@ type FaultScript = Box<dyn FnOnce(NetworkControl) -> std::pin::Pin<Box<dyn Futur
 /// to [`run`](Simulation::run).
 pub type Simulation = Builder<()>;
 
-/// A test of one workload. It can run either Rust nodes in virtual time or an arbitrary program in real time.
+/// A test whose workload is chosen at construction. It can either run Rust nodes in virtual time, or run an arbitrary
+/// program in real time.
 #[cfg(unix)]
 pub type Test = Builder<Load>;
 
@@ -141,9 +142,10 @@ pub struct Builder<L> {
     /// The program and its arguments, if the nodes run as processes.
     program: Option<(PathBuf, Vec<String>)>,
     latency: Latency,
-    /// The handle to the messages in transit. If it is set, messages can be delivered in any order.
+    /// If this is `Some`, messages can be delivered in any order. The value is a handle for listing and controlling the
+    /// messages in transit.
     in_flight: Option<InFlight>,
-    /// The network faults that are in effect. Fault scripts change them during the run.
+    /// The network faults that are in effect. The async functions in `fault_scripts` can change them during the run.
     faults: Rc<RefCell<Faults>>,
     fault_schedules: Vec<Schedule>,
     /// Individual requests and faults, each with the time at which it happens.
@@ -156,12 +158,14 @@ pub struct Builder<L> {
     outages: Vec<Outage>,
     verbose: bool,
     notes: Vec<String>,
-    /// The parts of the run to keep. *Shrinking* sets this field to cut a failing run down to a smaller example.
+    /// The parts of the run to keep. This field is set during *shrinking*, which cuts a failing run down to a smaller
+    /// example.
     reduction: Reduction,
-    /// The order in which events must happen. It is set only when an exhaustive search tries every possible order.
+    /// The order in which events must happen. This is `Some` only during an *exhaustive search*, which tries every
+    /// possible order.
     order: Option<Order>,
-    /// A fixed list of operations for the clients. It is set only when an exhaustive search decides when each operation
-    /// starts.
+    /// A fixed list of operations for the clients. This is `Some` only if an exhaustive search controls the start of
+    /// each operation.
     client_script: Option<Script>,
 }
 
@@ -171,8 +175,8 @@ impl Simulation {
         Builder::with_load(()).seed(seed)
     }
 
-    /// Simulates the run and checks it. If the environment variable `EDDY_SEED` selects a seed to replay, first prints
-    /// the run's description.
+    /// Simulates the run and checks it. If the environment variable `EDDY_SEED` is set (to replay one seed), this
+    /// method first prints a one-line description of the run.
     ///
     /// # Panics
     ///
@@ -242,7 +246,7 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Sets the latency of messages between servers.
+    /// Sets the latency of messages between servers (nodes and built-in services).
     pub fn latency(self, latency: Latency) -> Self {
         Self { latency, ..self }
     }
@@ -307,9 +311,10 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Checks that the cluster [recovers](Run::recovery) after the run, as `eddy test` does. The run gets a
-    /// [warning](Run::warnings) if the cluster is slow to recover, is stuck, or has lost a value. The nodes keep
-    /// running during the check, which adds to the run's [virtual time](Run::virtual_time).
+    /// Enables the *convergence check*, which `eddy test` also performs. It verifies that the cluster
+    /// [recovers](Run::recovery) after the run. The run gets a [warning](Run::warnings) if the cluster is slow to
+    /// recover, is stuck, or has lost a value. The nodes keep running during the check, which adds to the run's
+    /// [virtual time](Run::virtual_time).
     pub fn check_convergence(self) -> Self {
         Self {
             checks_convergence: true,
@@ -317,8 +322,8 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Enables the [convergence check](Self::check_convergence). After that check, the given outages are injected into
-    /// the idle cluster, one at a time. [`Run::recovery`] reports how the cluster recovered.
+    /// Enables the [convergence check](Self::check_convergence), and adds *outages*. These are faults that are injected
+    /// into the idle cluster after that check, one at a time. [`Run::recovery`] reports how the cluster recovered.
     pub fn outages(self, outages: impl IntoIterator<Item = Outage>) -> Self {
         Self {
             outages: outages.into_iter().collect(),
@@ -332,8 +337,8 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Simulates the run. While a failing test is being shrunk, `closure::intercept` supplies a reduction, which is
-    /// applied first.
+    /// Simulates the run. During shrinking, `closure::intercept` supplies a reduction, and this method simulates the
+    /// reduced run instead.
     fn simulate(mut self, mut load: Load) -> Run {
         closure::intercept(|reduction| {
             if let Some(reduction) = reduction {
@@ -369,7 +374,8 @@ impl<L> Builder<L> {
     /// Returns an error if the settings do not meet the workload's requirements. The error describes those
     /// requirements.
     pub fn validate(&self, load: &Load) -> Result<()> {
-        // Scripted clients run a fixed list of operations. The requirements concern only generated operations.
+        // The requirements apply only if the workload generates the operations. Scripted clients run a fixed list
+        // instead.
         if load.has_scripted_clients() {
             return Ok(());
         }
@@ -392,8 +398,8 @@ impl<L> Builder<L> {
             .collect()
     }
 
-    /// Executes the run with the nodes on `host`, and checks the result. This function does not handle fault scripts or
-    /// clock skew, because the simulated host does.
+    /// Executes the run with the nodes on `host`, and checks the result. Fault scripts and clock skew are not handled
+    /// here. `SimulatedHost` is responsible for them.
     fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
         let (plan, check_outcome) = self.into_plan(load);
         let outcome = runner::run(plan, host, &mut NoopObserver);

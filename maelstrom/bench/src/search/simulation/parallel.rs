@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::thread;
 
-/// Calls `work` for each job, using all cores, until `work` returns `Some`. If several jobs return `Some`, the result
-/// comes from the job that is earliest in `jobs`.
+/// Like `jobs.find_map(work)`, but uses all cores. If `work` returns `Some` for several jobs, the result comes from the
+/// job that is earliest in `jobs`.
 ///
-/// Jobs start in order, and every started job runs to completion, so the result does not depend on thread scheduling.
+/// Jobs start in order, and every started job runs to completion. The earliest job that returns `Some` is therefore
+/// never skipped, so the result does not depend on thread scheduling.
 pub fn find_on_all_cores<T, R: Send>(
     jobs: impl Iterator<Item = T> + Send,
     work: impl Fn(T) -> Option<R> + Sync,
@@ -33,8 +34,8 @@ pub fn find_on_all_cores<T, R: Send>(
         .next()
 }
 
-/// Runs `work` in parallel on one thread per core, but on at most `max_threads` threads. The current thread is one of
-/// these threads.
+/// Runs `work` in parallel, with one thread per core, up to `max_threads` threads. The current thread counts as one of
+/// them.
 pub(super) fn on_each_core(max_threads: usize, work: impl Fn() + Sync) {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     // Name the workers after the current thread. In a test, this makes panic messages show the test's name.

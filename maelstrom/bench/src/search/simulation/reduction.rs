@@ -1,8 +1,8 @@
 //! Describes a smaller version of a simulated run. *Shrinking* searches for the smallest version that still fails.
 //!
-//! A run consists of four kinds of numbered decisions: client operations, faults, message faults, and the moves of the
-//! adversary. A *message fault* loses, duplicates, delays or blocks a single message. The *adversary* is a nemesis that
-//! attacks the cluster in rounds.
+//! A run is made up of *decisions*: client operations, faults, message faults, scheduled commands, and the moves of the
+//! adversary. The decisions of each kind are numbered. A *message fault* loses, duplicates, delays or blocks a single
+//! message. The *adversary* is a nemesis that attacks the cluster in rounds.
 //!
 //! A [`Reduction`] keeps a subset of each kind of decision. It also limits the node count, the client count and the
 //! length of the *main phase*, in which the clients generate operations. A reduction and a seed together determine the
@@ -30,7 +30,8 @@ const MAX_DECISION_INDEX: u64 = 10_000_000;
 /// The parts of a run that remain after shrinking.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reduction {
-    /// The zero-based index of the run to reduce, in case a test executes several runs. The other runs are unchanged.
+    /// The zero-based index of the run to reduce. A test may execute several runs, and the reduction affects only this
+    /// one.
     pub run: u64,
     /// The maximum number of nodes.
     pub nodes: Option<usize>,
@@ -38,8 +39,8 @@ pub struct Reduction {
     pub clients: Option<usize>,
     /// The maximum length of the main phase.
     pub time_limit: Option<Duration>,
-    /// An explicit list of operations, each *pinned* to a time and a client thread. They replace the operations that
-    /// the workload would generate. If the list is empty, operations are generated as usual.
+    /// An explicit list of operations, each *pinned* to a time and a client thread. This list replaces the operations
+    /// that the workload would generate. If the list is empty, operations are generated as usual.
     pub pinned: Vec<PinnedOperation>,
     /// The operations to keep.
     pub operations: Kept,
@@ -55,11 +56,11 @@ pub struct Reduction {
     /// choices are the same as in the original run. The salt does not affect operations, faults or the adversary's
     /// rounds.
     pub variation: u64,
-    /// An experiment that tests the suspected cause of a failure, for example by delivering a message that was lost in
-    /// the original run. This field is not part of the replay token.
+    /// An experiment that tests the suspected cause of a failure. For example, the experiment may deliver a message
+    /// that was lost in the original run. This field is not part of the replay token.
     pub intervention: Option<Intervention>,
-    /// Whether the replay records the nodes' states, so that a report can show them. This applies to Rust nodes that
-    /// run inside the simulator. This field is not part of the replay token.
+    /// Whether to record the nodes' states during the run, so that a report can show them. This applies to Rust nodes
+    /// that run inside the simulator. This field is not part of the replay token.
     pub watches_states: bool,
 }
 
@@ -77,8 +78,8 @@ impl Reduction {
     /// `fault_free_tail` is the period without faults at the end of the main phase. A lower time limit shortens this
     /// period first. The period with faults is shortened only after the tail has reached zero.
     ///
-    /// If the reduction selects a subset of the adversary's moves and keeps no operations, the operation rate and the
-    /// tail both become 0. The main phase then ends with the adversary's last round.
+    /// A reduction may remove all operations and keep only some of the adversary's moves. In that case, this method
+    /// sets both the operation rate and the tail to 0, so that the main phase ends with the adversary's last round.
     pub fn bound(&self, settings: &mut Settings, fault_free_tail: &mut Duration) {
         if let Some(nodes) = self.nodes {
             settings.nodes.truncate(nodes);
@@ -104,7 +105,8 @@ impl Reduction {
         }
     }
 
-    /// Configures `plan` to skip the operations, faults and message faults that this reduction omits.
+    /// Applies this reduction to `plan`, so that the run performs only the kept operations, faults, message faults and
+    /// moves.
     pub fn filter(&self, plan: &mut Plan) {
         plan.pinned_operations.clone_from(&self.pinned);
         plan.kept_operations = self.operations.clone();

@@ -108,8 +108,8 @@ impl Run {
         check_outcome(outcome, virtual_time)
     }
 
-    /// Passes the error that aborted the run, if any, to `is_fatal`. Returns that error if it is fatal, and the
-    /// unchanged run otherwise.
+    /// If a fatal error aborted the run, returns that error. Otherwise returns the run unchanged. `is_fatal` decides
+    /// which errors are fatal.
     ///
     /// # Errors
     ///
@@ -131,7 +131,7 @@ impl Run {
         self.messages.as_ref().map(|MemoryLog(log)| log.borrow())
     }
 
-    /// Asserts that the run completed and that its verdict is valid. The panic message explains the failure.
+    /// Asserts that the run completed and that all checkers accept it. The panic message explains the failure.
     pub fn assert_valid(&self) {
         self.assert_not_aborted();
         self.assert_verdict(self.verdict(), self.results.explanation());
@@ -142,9 +142,8 @@ impl Run {
     /// Use this instead of `assert_valid` if frequent faults can prevent progress. Unlike `assert_valid`, this method
     /// accepts a run in which some kinds of operation never succeed.
     ///
-    /// It also accepts an unknown verdict in two cases. The first is a run in which fewer than two operations
-    /// succeeded. The second is a run with [scripted clients](super::Load::client), where the events can occur in an
-    /// order that leaves nothing to check.
+    /// This method also accepts the verdict `Unknown` if there may have been nothing to check. That is the case if
+    /// fewer than two operations succeeded, or if the run has [scripted clients](super::Load::client).
     pub fn assert_safe(&self) {
         self.assert_not_aborted();
         let analysis = self.results.workload();
@@ -239,7 +238,7 @@ impl Run {
     }
 
     /// Returns a table of the messages and of what happened to each one. If the run did not record all messages, the
-    /// table has only those in the journal.
+    /// table contains only the messages in the journal.
     #[doc(hidden)]
     pub fn message_table(&self) -> MessageTable {
         let table = self
@@ -284,8 +283,8 @@ impl Run {
 
     /// Returns the names of the problems that made the run fail, such as anomalies or `aborted`.
     ///
-    /// The Kafka anomaly `unseen` means that an acknowledged message never appeared in a poll. This anomaly is omitted
-    /// if there are others, because even correct nodes show it when their clients get no replies.
+    /// The Kafka anomaly `unseen` means that an acknowledged message never appeared in a poll. Even correct nodes cause
+    /// this anomaly when their clients get no replies, so it is omitted if the run has other problems.
     pub(super) fn failure_kinds(&self) -> BTreeSet<String> {
         if self.failure().is_some() {
             return ["aborted".to_owned()].into();
@@ -294,9 +293,9 @@ impl Run {
         if failures.len() > 1 {
             failures.remove(ErrorType::Unseen.name());
         }
-        // Count an availability failure only if the requirement is `total`: every operation must succeed. The reason is
-        // that shrinking compares this run's failure kinds with those of smaller runs. A weaker requirement, such as
-        // 90% success, is meaningless in those smaller runs.
+        // Low availability counts as a failure only if every operation had to succeed (`Total`). Shrinking looks for a
+        // smaller run that fails in the same way, and a requirement such as 90% success is meaningless in a very small
+        // run.
         let availability = self.results().availability();
         if failures.is_empty()
             && availability.required == Some(Availability::Total)
@@ -308,8 +307,9 @@ impl Run {
     }
 
     /// Writes the run's metadata, history and results to a new directory under `root`, and returns the path of its
-    /// `results.json`. The messages are included if they were [recorded](super::Simulation::record_all_messages). To
-    /// render the HTML report too, use `eddy::write_report`, or run `eddy analyze --report` later.
+    /// `results.json`. The messages are included if they were [recorded](super::Simulation::record_all_messages). This
+    /// method does not render the HTML report. For that, use `eddy::write_report`, or run `eddy analyze --report`
+    /// later.
     ///
     /// # Errors
     ///
@@ -318,7 +318,7 @@ impl Run {
         self.store(root, &self.record(None), None)
     }
 
-    /// Stores this failed run under `EDDY_REPORT_DIR`. `command` is the command line that replays the run. Returns a
+    /// Stores this failed run under `$EDDY_REPORT_DIR`. `command` is the command line that replays the run. Returns a
     /// line for the user, which says either how to render the run's report or why the run could not be stored.
     pub(super) fn store_failed_run(&self, command: &str) -> String {
         let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
@@ -462,8 +462,8 @@ impl Run {
         f64::from(per_op.expect("the run had operations"))
     }
 
-    /// Returns a quantile of the stable latencies. In a set workload, a value's stable latency is the time from its
-    /// addition until every read returns it.
+    /// Returns a quantile of the stable latencies. In a set workload, a value becomes *stable* once every later read
+    /// returns it. Its stable latency is the time from adding the value until then.
     ///
     /// # Panics
     ///

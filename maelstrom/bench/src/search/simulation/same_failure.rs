@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 /// Returns whether a smaller run fails in the same way as the original run. Both arguments have the form
 /// `[smaller run, original run]`. The first argument holds the names of each run's anomalies. The second argument holds
-/// the kinds of faults that were blamed for each run's failure.
+/// the kinds of faults, such as partitions, that were blamed for each run's failure.
 ///
 /// Every anomaly of the smaller run must also occur in the original. If the original has anomalies, the smaller run
-/// must have at least one. If the original failure was blamed on faults, the smaller run's failure must not be blamed
-/// on any other kind of fault.
+/// must have at least one. If any faults were blamed for the original failure, only those kinds of faults may be blamed
+/// for the smaller run's failure.
 pub fn is_same_failure(
     [anomalies, original_anomalies]: [&BTreeSet<String>; 2],
     [faults, original_faults]: [&BTreeSet<String>; 2],

@@ -1,5 +1,6 @@
 //! Reports a scenario's progress, its result, and the command that replays a failure. A *scenario* is a test that runs
-//! many times. It runs either once per seed, or once per schedule (order of events) in an exhaustive search.
+//! many times. A randomized scenario runs once per seed. An exhaustive search runs once per *schedule* (order of
+//! events).
 //!
 //! If `EDDY_SIM_REPORT` is set, as it is by `make sim`, each scenario prints a summary line, followed by the details of
 //! any failure. This report goes directly to stderr, because Rust's test harness hides the output of passing tests.
@@ -24,14 +25,14 @@ use crate::{panics, progress};
 pub(super) const NONDETERMINISM_HINT: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
      and a HashMap's order changes between runs.";
 
-/// The reporter for one scenario. It prints the scenario's progress and result.
+/// Prints the progress and the result of one scenario.
 pub(super) struct ScenarioReporter {
     /// The test's module path and name, such as `faults::nothing_is_lost`.
     pub(super) name: String,
     /// The command that runs the test binary.
     command: String,
-    /// The heading above the summary lines. It has the package name, and also the name of the test binary if the two
-    /// names differ.
+    /// The heading above the summary lines. It shows the package name. If the test binary has a different name, the
+    /// heading shows both names.
     heading: String,
     /// Whether `EDDY_SIM_REPORT` is set.
     is_reporting: bool,
@@ -49,8 +50,8 @@ pub(super) struct Failure {
 }
 
 impl ScenarioReporter {
-    /// Returns the scenario of the current test. Its name comes from the current thread, because Rust's test harness
-    /// names each thread after its test.
+    /// Returns a reporter for the current test. The test's name comes from the current thread, because Rust's test
+    /// harness names each thread after its test.
     #[expect(
         clippy::disallowed_methods,
         reason = "the report shows how long a scenario takes"
@@ -92,8 +93,8 @@ impl ScenarioReporter {
         self.replay_command_with_env(&format!("EDDY_SEED={seed}"))
     }
 
-    /// Returns the command that reruns this test, prefixed with `env_assignment`. That assignment, such as
-    /// `EDDY_SEED=7`, selects the run to replay.
+    /// Returns a command that reruns this test. The command starts with `env_assignment`, such as `EDDY_SEED=7`, which
+    /// selects the run to replay.
     pub(super) fn replay_command_with_env(&self, env_assignment: &str) -> String {
         let ScenarioReporter { name, command, .. } = self;
         let separator = if command.starts_with("cargo ") {
@@ -104,8 +105,8 @@ impl ScenarioReporter {
         format!("{env_assignment} {command} {name} {separator}--exact --nocapture")
     }
 
-    /// Reports that the run with `seed` hangs. Then exits the process, because there is no other way to stop the run's
-    /// thread.
+    /// Reports that the run for `seed` is stuck. Then exits the process, because there is no other way to stop the
+    /// run's thread.
     pub(super) fn exit_on_hang(&self, seed: Seed) -> ! {
         write_stderr(&format!(
             "\nseed {seed} of {} does not end\nreplay: {}\n",
@@ -116,7 +117,8 @@ impl ScenarioReporter {
         std::process::exit(101);
     }
 
-    /// Returns a progress bar that counts seeds. It is hidden if there is no terminal.
+    /// Returns a progress bar that counts seeds. The bar is shown only if `EDDY_SIM_REPORT` is set and there is a
+    /// terminal.
     pub(super) fn progress_bar(&self, seeds: u64) -> ProgressBar {
         if self.is_reporting {
             self.print_heading();
@@ -180,9 +182,9 @@ impl ScenarioReporter {
         }
     }
 
-    /// Saves `result`, and prints the summary line and any failure. In the summary line, `work_summary` (such as the
-    /// number of runs) precedes the scenario's name. `fault_summary` follows the name, and lists the faults that had an
-    /// effect.
+    /// Appends `result` to the machine-readable results, and prints the summary line and any failure. In the summary
+    /// line, `work_summary` (such as the number of runs) precedes the scenario's name. `fault_summary` follows the
+    /// name, and lists the faults that had an effect.
     fn finish(
         &self,
         result: &ShardResult,

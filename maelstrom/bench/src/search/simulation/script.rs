@@ -1,4 +1,4 @@
-//! Scripted clients, which execute fixed operations instead of a workload's random ones.
+//! Scripted clients. They execute a fixed list of operations instead of randomly generated operations.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -16,7 +16,7 @@ struct State {
     /// The remaining operations of each thread.
     operations: Vec<VecDeque<Invocation>>,
     /// Whether *manual release* is enabled, so that each operation waits for a call to `release_thread`. The exhaustive
-    /// search over event orders uses this mode to control when operations start.
+    /// search, which tries every ordering of events, uses this mode to control when operations start.
     has_manual_release: bool,
     /// The thread that `release_thread` has allowed to start its next operation.
     released_thread: Option<usize>,
@@ -72,7 +72,8 @@ impl Script {
         self.0.borrow_mut().is_finished = true;
     }
 
-    /// Returns whether the nodes have been set up, so that operations can begin.
+    /// Returns whether the script has been asked for an operation yet. The first such request comes after all nodes
+    /// have been set up.
     pub(super) fn has_started(&self) -> bool {
         self.0.borrow().has_started
     }

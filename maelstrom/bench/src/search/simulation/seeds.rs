@@ -11,8 +11,8 @@
 //!
 //! A scenario executes one or more simulated *runs* per seed. A run is reproducible only if the seed is its sole source
 //! of randomness. Two common mistakes add other randomness: iterating over a `HashMap`, and using `select!` without
-//! `biased;` (its random generator cannot be seeded). To detect such mistakes, every failing run is replayed, and any
-//! difference is reported.
+//! `biased;`. (Such a `select!` uses a random generator that cannot be seeded.) To detect such mistakes, every failing
+//! run is replayed, and any difference is reported.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -35,7 +35,7 @@ const DEFAULT_SEEDS: u64 = 3;
 ///
 /// # Panics
 ///
-/// Panics if the scenario panics, with the panic payload of the lowest failing seed.
+/// Panics if the scenario panics. The panic payload comes from the lowest failing seed.
 pub fn for_each_seed(scenario: impl Fn(Seed) + Sync) -> Totals {
     for_seeds(DEFAULT_SEEDS, scenario)
 }
@@ -92,8 +92,8 @@ fn scale_seed_count(count: u64) -> u64 {
     }
 }
 
-/// Parses the reduction in `EDDY_SHRUNK`, if that variable is set. *Shrinking* removes parts of a failing run for as
-/// long as the run still fails. The resulting *reduction* lists the parts that remain.
+/// Parses the reduction in `EDDY_SHRUNK`, if that variable is set. *Shrinking* minimizes a failing run by removing the
+/// parts that the failure does not need. The resulting *reduction* lists the parts that remain.
 fn reduction_from_env() -> Option<Reduction> {
     let encoded_reduction = std::env::var("EDDY_SHRUNK").ok()?;
     assert!(
@@ -134,6 +134,7 @@ impl FailedSeed {
     fn investigate(&self, replay_command: &str, scenario: &impl Fn(Seed)) -> Option<Vec<String>> {
         let run_index = self.record.totals.runs.checked_sub(1)?;
         let scenario = || scenario(self.seed);
+        // A run's fingerprint is a hash of its behavior, so an identical replay has the same fingerprint.
         let is_deterministic = self.record.fingerprint.is_none_or(|fingerprint| {
             closure::replay(&scenario, &Reduction::of_run(run_index))
                 .is_ok_and(|run| run.fingerprint() == fingerprint)
@@ -149,7 +150,7 @@ impl FailedSeed {
 }
 
 /// Runs the seeds in parallel until one fails. Returns the statistics of all runs, and the lowest failing seed, if any.
-/// No lower failing seed can be missed, because seeds start in order and every started seed runs to completion.
+/// Seeds start in ascending order and always run to completion, so all seeds below the returned one have passed.
 fn run_seeds(
     seeds: &[u64],
     reporter: &ScenarioReporter,

@@ -1,9 +1,9 @@
-//! Splits seeds into shards, so that the work can be spread over several machines.
+//! Splits the seeds of randomized tests into shards, so that the tests can be spread over several machines.
 //!
 //! For example, `EDDY_SHARD=3/16` runs shard 3 of 16. A *scenario* is a test that runs once per seed. Its seeds are
 //! assigned to the shards in round-robin order, so every seed belongs to exactly one shard. A hash of the scenario's
-//! name determines which shard gets seed 0. Without the hash, all scenarios with few seeds would run on the first
-//! machine.
+//! name determines which shard gets seed 0. Without the hash, the first shard would get seed 0 of every scenario, and
+//! therefore more than its share of the work.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -30,7 +30,7 @@ impl Shard {
         count: 1,
     };
 
-    /// Returns the shard that `EDDY_SHARD` selects, or all seeds if the variable is unset or empty.
+    /// Returns the shard that `EDDY_SHARD` selects. If the variable is unset or empty, the shard contains all seeds.
     ///
     /// # Errors
     ///
@@ -59,7 +59,7 @@ impl Shard {
         total.div_ceil(self.count)
     }
 
-    /// Returns whether an item with this hash belongs to this shard.
+    /// Returns whether a piece of work, such as one run, belongs to this shard. The work is identified by its hash.
     pub(super) fn contains(self, hash: u64) -> bool {
         hash % self.count == self.number - 1
     }
@@ -75,8 +75,8 @@ impl Shard {
     }
 }
 
-/// The result of running one shard of a scenario. Results are written one per line, and `scripts/merge-seeds` combines
-/// them.
+/// The result of running one shard of a scenario. Each result is written as one line of JSON, and `scripts/merge-seeds`
+/// combines the lines from all machines.
 #[derive(Debug, Serialize)]
 pub struct ShardResult {
     /// The name of the scenario, which is the same on all machines.

@@ -1,21 +1,21 @@
 //! Shrinks a failing run to the smallest run that fails in the same way.
 //!
 //! The search replays the run with various *reductions*. A reduction lists the parts of the run to keep. The first
-//! attempt keeps only the operations and faults that demonstrate the failure. Later attempts remove faults, nodes,
-//! clients and operations, deliver messages that faults had affected, or shorten the time limit. Any run that still
-//! fails is reduced further. Lists, such as the list of operations, are reduced with [`delta_debug`]. The search is
-//! deterministic. It ends when no smaller run fails, or when its budget is exhausted.
+//! reduction keeps only the operations and faults that demonstrate the failure. Later reductions remove faults, nodes,
+//! clients or operations. They can also shorten the time limit, or exempt individual messages from a fault.
 //!
-//! A run may also include the *adversary*, a nemesis that injects targeted faults. Its faults are reduced by [random
-//! sampling](super::smaller_attack) instead of delta debugging.
+//! Any run that still fails is reduced further. Lists, such as the list of operations, are reduced with
+//! [`delta_debug`]. The search is deterministic. It ends when no smaller run fails, or when its budget is exhausted.
 //!
-//! A smaller run is accepted only if it meets three conditions. First, it must show the same failure. Second, it must
-//! be a fair test that correct nodes can pass, so the search never shortens the recovery period or the final reads that
-//! follow it. Third, its failure must not depend on a new kind of fault, one that played no part in the original
-//! failure.
+//! A run may also include the *adversary*, a nemesis that injects targeted faults. To shrink the adversary's attack,
+//! the search tries [randomly chosen smaller attacks](super::smaller_attack) instead of using delta debugging.
 //!
-//! The search executes each reduction through a [replay function](Replay). For a test that builds its run inside a
-//! closure, module [`closure`] provides that function.
+//! A smaller run is accepted only if it meets three conditions. First, it must show the same failure. Second, its
+//! failure may depend only on kinds of fault that contributed to the original failure. Third, correct nodes must be
+//! able to pass it. The search therefore never shortens the recovery period after the faults, or the final reads.
+//!
+//! The search executes each reduction through a [replay function](Replay). If a test builds its run inside a closure,
+//! the [`closure`] module provides the replay function.
 
 mod search;
 
@@ -43,8 +43,8 @@ pub fn shrink_budget() -> Result<u64, String> {
     Ok(super::seeds::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
 }
 
-/// Shrinks a failing run. Then explains the smallest run and stores it under `EDDY_REPORT_DIR` (default: `store`).
-/// Returns the lines of a report.
+/// Shrinks a failing run, and stores the smallest run under `EDDY_REPORT_DIR` (default: `store`). Returns the lines of
+/// a report that explains the smallest run.
 ///
 /// `scenario` is the body of a test. It may execute several runs, and `run_index` identifies the run that failed.
 /// `replay_command` is the shell command that replays the original run.
@@ -62,6 +62,7 @@ pub(super) fn shrink_and_report(
     let command = format!("EDDY_SHRUNK='{reduction}' {replay_command}");
     let mut smallest_run = replay_and_explain(reduction, &replay)?;
     let explanation = explanation_of(&smallest_run);
+    // Select the log lines to include in the report.
     smallest_run
         .results
         .quote_log(&smallest_run.outcome.history, &smallest_run.outcome.log);

@@ -1,13 +1,13 @@
-//! Generates smaller versions of an adversary's attack. The *shrinker* tries them in its search for a smaller run that
-//! still shows the same failure.
+//! Generates smaller versions of an adversary's attack. The *adversary* is a nemesis that attacks the cluster in
+//! rounds. Each round consists of *moves*, such as injecting a fault or sending a request.
 //!
-//! The *adversary* is a nemesis that attacks the cluster in rounds. Each round consists of *moves*, such as injecting a
-//! fault or sending a request.
+//! The *shrinker* minimizes a failing run. It tries the smaller attacks, and looks for one that causes the same
+//! failure.
 //!
-//! Election timeouts are random, so removing one move changes everything that follows. A smaller attack therefore
-//! reproduces the failure only with some probability. Delta debugging would discard such an attack after one
-//! unsuccessful trial. Instead, the shrinker repeatedly samples a smaller attack and gives the nodes new random
-//! numbers. Whenever a sample reproduces the failure, the shrinker continues from that sample.
+//! Removing one move changes the timing of all later events, including the random election timeouts. A smaller attack
+//! therefore reproduces the failure only with some probability. Delta debugging would discard such an attack after one
+//! unsuccessful trial. Instead, the shrinker samples many smaller attacks, and varies the nodes' random seeds. Whenever
+//! a sample reproduces the failure, the shrinker continues from that sample.
 
 use std::collections::BTreeSet;
 
@@ -19,20 +19,20 @@ use crate::decisions::Kept;
 use crate::nemesis::{Move, MoveId};
 use crate::seed::ChaCha8Rng;
 
-/// The maximum number of rounds in a window. A *window* is a random range of consecutive rounds near the failure. The
-/// longest known attack, Figure 8 of the Raft paper, needs five rounds.
+/// The maximum number of rounds in a *window*, a range of consecutive rounds near the failure. For comparison, the
+/// longest known attack (Figure 8 of the Raft paper) needs five rounds.
 const MAX_WINDOW_ROUNDS: usize = 7;
 
 /// The moves that the adversary made in a failing run.
 #[derive(Clone, Debug)]
 pub(super) struct RecordedAttack {
     moves: BTreeSet<MoveId>,
-    /// The moves that sent a witness. A *witness* is a client operation that demonstrates the failure.
+    /// The moves that sent a *witness*, which is a client operation that demonstrates the failure.
     witness_moves: BTreeSet<MoveId>,
     /// All moves that sent a client operation. This is a superset of `witness_moves`.
     request_moves: BTreeSet<MoveId>,
-    /// The round in which the last witness completed. This ignores the workload's final operations, because they run
-    /// after the attack has ended.
+    /// The round in which the last witness completed. Witnesses from the workload's final phase do not count, because
+    /// that phase starts after the attack has ended.
     failure_round: u64,
 }
 
@@ -85,8 +85,8 @@ impl RecordedAttack {
         // Round 0 prepares the attack, so it is always kept.
         let rounds: Vec<u64> = rounds.into_iter().filter(|round| *round > 0).collect();
         let exceeds_window = rounds.len() > MAX_WINDOW_ROUNDS;
-        // Keep a window of rounds, all rounds but one, or all rounds. A window is the most likely choice for a long
-        // attack.
+        // Choose one of three options: keep a window of rounds, omit one round, or keep all rounds. For a long attack,
+        // a window is the most likely choice.
         let kept_rounds = match rng.random_range(0..10) {
             ..6 if exceeds_window => self.sample_window(&rounds, rng),
             0 => self.sample_window(&rounds, rng),
@@ -139,8 +139,8 @@ impl RecordedAttack {
         moves.filter(|id| !id.has_kind(Move::Round) && !self.witness_moves.contains(id))
     }
 
-    /// Samples a group of optional moves to remove together. The group is a single move, all moves of one kind, or a
-    /// move plus the requests in the same round.
+    /// Samples a group of optional moves to remove together. The group is either a single move, or all moves of one
+    /// kind, or one move plus all requests in its round.
     fn sample_move_group(&self, rng: &mut ChaCha8Rng) -> Vec<MoveId> {
         let Some(chosen_move) = self.optional_moves().choose(rng) else {
             return Vec::new();

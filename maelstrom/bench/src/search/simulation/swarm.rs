@@ -1,12 +1,12 @@
 //! Swarm testing, in which each run has a random configuration that is derived from its seed.
 //!
-//! A handwritten scenario tests only what its author thought of. A swarm instead samples the cluster size, the load,
-//! the network and the faults. Each run gets only a *subset* of the faults, because some bugs appear only when a
-//! certain fault is absent (Groce et al., "Swarm Testing", ISSTA 2012). Messages can arrive in any order, and an outage
-//! can be as short as one network delay.
+//! A handwritten scenario tests only what its author thought of. A *swarm*, in contrast, generates configurations: it
+//! samples the cluster size, the load, the network and the faults. Each run gets only a *subset* of the faults, because
+//! some bugs appear only when a certain fault is absent (Groce et al., "Swarm Testing", ISSTA 2012). Messages can
+//! arrive in any order, and an outage can be as short as one network delay.
 //!
-//! Some runs can use the *adversary*, a nemesis that attacks the cluster in rounds. Each round combines targeted faults
-//! with the adversary's own requests.
+//! Some runs can use the *adversary*, a nemesis that attacks the cluster in rounds. In each round, the adversary
+//! injects targeted faults and also sends client requests.
 //!
 //! ```no_run
 //! # use eddy_bench::workload::GSet;
@@ -45,17 +45,17 @@ use crate::workload::{AnyWorkload, Workload};
 const MIN_SAMPLES_FOR_EFFECT_CHECK: usize = 5;
 
 /// The cluster sizes for runs with the adversary. Each run picks one entry at random, so a repeated size is more
-/// likely. Three nodes reach rare states with the fewest messages, but some bugs need five nodes. The run's originally
-/// sampled size counts as one more entry.
+/// likely. A three-node cluster needs the fewest messages to reach rare states, but some bugs need five nodes. Before
+/// picking, a run extends the list with the size that it would have had without the adversary.
 const ADVERSARY_CLUSTER_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
 
 /// The upper limit on the mean latency in runs with the adversary. With a higher latency, a round of the attack would
 /// end before its messages took effect.
 const ADVERSARY_LATENCY_MAX: Duration = ms(25);
 
-/// In a run with the adversary, this is the probability that the workload's clients send no requests. Their writes tend
-/// to overwrite the evidence of rare bugs. Some runs still need those clients, because the adversary does not use every
-/// kind of operation.
+/// In a run with the adversary, this is the probability that the workload's clients send no requests. The probability
+/// is high, because those clients tend to overwrite the evidence of rare bugs. Some runs still need the clients,
+/// because the adversary does not use every kind of operation.
 const ADVERSARY_ONLY_PROBABILITY: f64 = 0.8;
 
 /// The ranges from which configurations are sampled.
@@ -136,7 +136,7 @@ impl Swarm {
 
     /// Sets the fraction of configurations that use the [`Adversary`], from 0 to 1. The adversary replaces the random
     /// partitions, loss, delays and kills. It never kills nodes if kills are [excluded](Swarm::without). Most
-    /// configurations with the adversary have three or five nodes and low latency, and the adversary is usually their
+    /// configurations with the adversary have three or five nodes and low latency. Usually, the adversary is also the
     /// only client.
     ///
     /// # Panics
@@ -194,7 +194,7 @@ impl Swarm {
         self.sample(seed)
     }
 
-    /// Adds the adversary to a configuration, and removes the fault kinds that the adversary injects itself.
+    /// Adds the adversary to a configuration, and removes the fault kinds that the adversary replaces.
     fn with_adversary(&self, mut config: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
         let mut sizes = [&ADVERSARY_CLUSTER_SIZES[..], &[config.nodes]].concat();
         sizes.retain(|size| self.nodes.contains(size));
@@ -254,7 +254,7 @@ impl Swarm {
     }
 
     /// Asserts that two runs with the same seed send identical messages. This holds if the nodes use only the simulated
-    /// randomness and clocks.
+    /// randomness and clocks. `seeds` is the number of seeds to test.
     ///
     /// # Panics
     ///

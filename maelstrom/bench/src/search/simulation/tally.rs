@@ -1,5 +1,5 @@
 //! Adds up statistics over the runs of one scenario: how much time was simulated, and how many faults had an effect. A
-//! *scenario* is the body of a test, which is run once per seed.
+//! *scenario* is the body of a test. It is executed once per seed.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -28,17 +28,18 @@ pub struct Totals {
     pub kills: u64,
     /// The number of times a node was paused.
     pub pauses: u64,
-    /// The number of times a fault made wall clocks jump.
+    /// The number of injected wall-clock jumps.
     pub clock_bumps: u64,
 }
 
-/// Information about the runs that this thread has executed with its current seed.
+/// Information about the runs of the current seed. Each thread has its own record.
 #[derive(Default)]
 pub(super) struct SeedRecord {
     pub(super) totals: Totals,
     /// The description of the last run.
     pub(super) description: Option<String>,
-    /// A hash of the last run, for comparison with a replay. `None` if that run did not finish.
+    /// A hash of the last run, which is used to check that a replay is identical. `None` if the last run did not
+    /// finish.
     pub(super) fingerprint: Option<u64>,
 }
 
@@ -46,9 +47,10 @@ thread_local! {
     static SEED_RECORD: RefCell<SeedRecord> = RefCell::default();
 }
 
-/// Saves the description of a run that is starting on this thread, so that a failure report can include it. If
-/// `EDDY_SEED` selects a single seed, also prints the description. Nothing is printed while the shrinker, which
-/// minimizes a failing run, is replaying the scenario (`is_probing`).
+/// Saves the description of a run that is starting on this thread, so that a failure report can include it.
+///
+/// If the environment variable `EDDY_SEED` is set, this function also prints the description. The exception is a replay
+/// during *shrinking*, which is the search for a smaller failing run.
 pub(super) fn record_run_start(seed: Seed, description: &str) {
     if std::env::var_os("EDDY_SEED").is_some() && !super::closure::is_probing() {
         eprintln!("seed {seed}: {description}");

@@ -1,4 +1,5 @@
-//! The builder methods that [`Test`] has but `Simulation` lacks. They configure the load and run real processes.
+//! The builder methods that are specific to [`Test`]. A `Test` shares its other methods with `Simulation`. Unlike a
+//! `Simulation`, a `Test` stores its own *load* (a workload and its settings), and can run nodes as real processes.
 
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -22,7 +23,7 @@ impl Test {
         Builder::with_load(Load::of(workload)).node_count(DEFAULT_NODE_COUNT)
     }
 
-    /// Runs each node as a separate process of `program`, in real time.
+    /// Makes each node a separate process that runs `program` in real time.
     ///
     /// ```no_run
     /// let test = eddy_bench::Test::new(eddy_bench::workload::Broadcast);
@@ -69,8 +70,10 @@ impl Test {
     /// # Errors
     ///
     /// Returns an error if the test has no nodes, if the workload cannot run with these settings, or if the program
-    /// cannot be started. Combining real processes with a fault script or an outage is also an error, because scripts
-    /// and outages need virtual time. A run that aborts after it has started is not an error: see [`Run::failure`].
+    /// cannot be started. Also returns an error if the nodes are processes and the test uses `script` or `outages`,
+    /// because those two methods need virtual time.
+    ///
+    /// If a run starts and then aborts, this method still returns `Ok`, and [`Run::failure`] describes the cause.
     pub fn run(mut self) -> Result<Run> {
         let load = self.load.clone();
         self.validate(&load)?;
@@ -93,7 +96,7 @@ impl Test {
         Ok(self.run_on(&mut host, load))
     }
 
-    /// Returns the workload and its resolved settings.
+    /// Returns the workload and its settings, with the defaults filled in.
     #[doc(hidden)]
     pub fn workload_and_settings(&self) -> (AnyWorkload, Settings) {
         (self.load.workload.clone(), self.settings(&self.load))

@@ -1,10 +1,10 @@
-//! A watchdog that detects a hung test. It watches the test separately for each seed.
+//! A watchdog that detects a hung test. A test runs once per random seed, and each of these runs is timed separately.
 //!
 //! The simulator itself detects a node that spins or never yields. The watchdog catches other hangs. For example, the
 //! test's own code may wait for an event that never happens.
 //!
-//! The watchdog measures time by counting its periodic checks instead of reading a clock. A clock keeps running while
-//! the process is suspended, which would make a healthy test look hung.
+//! The watchdog checks the test periodically, and measures time by counting these checks. A clock would be unsuitable,
+//! because it keeps running while the process is suspended, and so could make a healthy test look hung.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;

@@ -17,8 +17,8 @@ use glomers::Context;
 use self::raft::{Flaw, Raft};
 
 fn run_with_adversary(seed: u64, flaw: Option<Flaw>) -> Run {
-    // A `Swarm` generates a random test configuration from a seed. Here, every configuration uses the adversary and no
-    // other faults, and has no fault-free period at the end.
+    // A `Swarm` generates a random test configuration from a seed. Here, the adversary is the only fault, and it is
+    // enabled with probability 1. Each run lasts 12 s, and has no fault-free period at the end.
     let swarm = Swarm::of(LinKv)
         .nodes(3..=5)
         .clients_per_node(2..=2)
@@ -38,6 +38,7 @@ fn run_with_adversary(seed: u64, flaw: Option<Flaw>) -> Run {
 fn first_failing_seed(flaw: Flaw) -> u64 {
     let fails = |seed: &u64| {
         let run = run_with_adversary(*seed, Some(flaw));
+        // `failure` is an error that aborted the run. `workload_failures` are the anomalies that the checker found.
         assert!(run.failure().is_none(), "{flaw:?}: {:?}", run.failure());
         !run.results().workload_failures().is_empty()
     };
@@ -87,6 +88,7 @@ fn correct_raft_stays_linearizable_across_leader_changes() {
     for_seeds(4, |seed| {
         let run = run_with_adversary(seed.0, None);
         run.assert_safe();
+        // A *move* is a history entry in which the adversary describes a step of its attack.
         let moves = adversary_moves(run.history());
         assert!(moves.iter().any(|entry| entry.text.ends_with("took over.")));
         assert!(run.net().dropped > 0);
@@ -121,13 +123,15 @@ fn attack_is_deterministic_and_never_duplicates_messages() {
     let mut arrivals = events.filter(|event| event.kind == EventKind::Receive);
     let mut seen_ids = BTreeSet::new();
     assert!(arrivals.all(|event| seen_ids.insert(event.message.id)));
-    // The adversary sometimes drops messages and delivers them later. Its history entry then says how late they were.
+    // The adversary sometimes delivers messages that a partition dropped earlier. It then records in the history how
+    // late those messages were.
     let is_late = |text: &str| text.ends_with("s late.");
     assert!(
         adversary_moves(run.history())
             .iter()
             .any(|entry| is_late(entry.text))
     );
+    // The load has a rate of 0, so any successful operation is one of the adversary's own requests.
     assert!(run.history().iter().any(|op| op.kind == Kind::Ok));
 }
 

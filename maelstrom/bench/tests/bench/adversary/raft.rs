@@ -16,8 +16,8 @@ pub enum Flaw {
     /// The leader answers reads from its own state while it holds a lease. The lease lasts too long, because it starts
     /// when a heartbeat is acknowledged instead of when the heartbeat is sent.
     LeaseStartsLate,
-    /// The leader acknowledges a client's write even if a later leader has replaced the write's log entry. The first
-    /// leader matches the entry to the client by index only, and ignores the term.
+    /// A former leader acknowledges a client's write even if a new leader has replaced the write's log entry. The
+    /// former leader checks only the index of the committed entry, and ignores its term.
     AcknowledgesReplacedEntry,
     /// If the leader's reply is late, a follower forwards the client's request again, so the request can run twice.
     ForwardsAgain,
@@ -25,11 +25,12 @@ pub enum Flaw {
     VotesForAnyLog,
     /// Voters compare only the lengths of the logs.
     VotesByLength,
-    /// Voters compare only the last terms of the logs.
+    /// Voters compare only the term of each log's last entry.
     VotesByTerm,
     /// Voters can vote for several candidates in the same term.
     VotesTwice,
-    /// A leader commits an entry from an earlier term by counting its replicas, as in Figure 8 of the Raft paper.
+    /// A leader commits an entry from an earlier term as soon as a majority has stored it. This is the bug in Figure 8
+    /// of the Raft paper.
     CommitsOldTerm,
     /// A follower truncates its log even without a conflict.
     AlwaysTruncates,
@@ -56,7 +57,7 @@ pub struct Entry {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Message {
-    /// A vote request, with the term and the index of the candidate's last entry.
+    /// A vote request. `last` holds the term and the index of the candidate's last log entry.
     Vote {
         last: (u64, usize),
     },
@@ -105,15 +106,15 @@ struct State {
     voted_for: Option<String>,
     leader: Option<String>,
     votes: BTreeSet<String>,
-    /// The time of this node's next heartbeat if it is the leader, and of its next election otherwise. `None` means
+    /// When the node's timer fires. A leader then sends heartbeats, and any other node starts an election. `None` means
     /// immediately.
     deadline: Option<Instant>,
     log: Vec<Entry>,
     commit_index: usize,
     last_applied: usize,
     registers: BTreeMap<u64, u64>,
-    /// The clients that wait for a log entry to be applied, keyed by the entry's index. Each value holds the term in
-    /// which the entry was proposed, and the channel for the reply.
+    /// The clients that are waiting for a reply, keyed by the log index of their request. Each value holds the term in
+    /// which the request was proposed, and the channel for the reply.
     waiting_clients: BTreeMap<usize, (u64, oneshot::Sender<Result<Value>>)>,
     /// For each follower, the zero-based position in `log` of the next entry to send. This is one less than the paper's
     /// `nextIndex`.
@@ -280,8 +281,8 @@ impl State {
 
     fn may_read_locally(&self, cx: &Context) -> bool {
         let times = self.acknowledged_at.values();
-        // The lease needs a majority to have replied within the last 350 ms, which is less than the shortest election
-        // timeout.
+        // The leader holds the lease if a majority has replied within the last 350 ms. That period is shorter than any
+        // election timeout.
         let recent_acks = times.filter(|ack_time| ack_time.elapsed() < Duration::from_millis(350));
         let has_lease = 2 * (1 + recent_acks.count()) > cx.nodes().len()
             && self.term_at(self.commit_index) == self.term;

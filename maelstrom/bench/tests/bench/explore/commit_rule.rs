@@ -1,13 +1,13 @@
 //! Tests that exhaustive search finds a premature commit in a replicated log. The log has an optimization: while the
 //! leader has only one follower, that follower commits each entry on receipt.
 //!
-//! The follower must commit only the entry that it receives. The buggy version commits its whole log. Suppose that the
-//! leader sends entry A, a new member joins, and the leader sends entry B. If B reaches the follower first, the buggy
-//! follower commits both entries when A arrives, although the new member has not stored B yet.
+//! The follower must commit only the entry that has just arrived. A buggy follower commits its whole log. Suppose that
+//! the leader sends entry A, a new member joins, and the leader sends entry B. If B reaches the follower first, the
+//! buggy follower commits both entries when A arrives, although the new member has not stored B yet.
 //!
-//! The cluster is the smallest that can show the bug. Node n0 is the leader, and n1 is the follower. Node n2 joins
-//! later, and then takes over as leader. Node n0 does not wait for replication, and answers every `send` with an
-//! indefinite error.
+//! The test runs the Kafka workload on three nodes, which is the minimum for this bug. Node n0 is the leader, and n1 is
+//! the follower. Node n2 joins later, and then takes over as leader. Node n0 does not wait for replication. It answers
+//! every client's `send` with an indefinite error.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,13 +36,13 @@ enum Request {
     },
     Poll {},
     CommitOffsets {},
-    /// An entry from the leader. `alone` is true if the receiver is the only replica that must store it.
+    /// An entry from the leader. `alone` is true if the receiver is the leader's only follower.
     Entry {
         offset: usize,
         msg: Value,
         alone: bool,
     },
-    /// A request from n2 for all current and future entries.
+    /// Sent by n2 to ask the leader for all current and future entries.
     Join {},
     /// Tells the leader that n2 has stored all entries that existed when n2 joined.
     Joined {},
@@ -65,8 +65,8 @@ struct Broker {
     committed_offsets: RefCell<BTreeSet<usize>>,
     /// Whether n2 has asked to join. Only the leader sets this flag.
     has_n2_joined: Cell<bool>,
-    /// Whether n2 has every entry that may be committed, and can therefore take over as leader. All nodes share this
-    /// flag, as if it were kept in a linearizable store.
+    /// Whether n2 has every entry that might have been committed. If so, n2 can take over as leader. All nodes share
+    /// this flag, as if it were kept in a linearizable store.
     is_n2_in_sync: Rc<Cell<bool>>,
 }
 
@@ -172,11 +172,11 @@ pub fn run(simulation: Simulation, is_broken: bool) {
     let errors = log.expect("the workload is a log").errors();
     assert!(
         !errors.contains_key(&ErrorType::InconsistentOffsets),
-        "two messages have one offset"
+        "two messages have the same offset"
     );
 }
 
 #[test]
 fn premature_commit_is_found() {
-    assert_search_finds_bug(&Scope::new(), "two messages have one offset", run);
+    assert_search_finds_bug(&Scope::new(), "two messages have the same offset", run);
 }

@@ -1,11 +1,11 @@
 //! Tests that exploring all schedules (orders of events) finds the bug in Figure 8 of the Raft paper (Ongaro and
 //! Ousterhout, 2014). A leader must not treat an entry from an earlier term as committed just because a majority stores
-//! it. A server whose last entry has a higher term could still be elected, and would overwrite that entry.
+//! it. Another server with a more recent log could still be elected, and would then overwrite the entry.
 //!
-//! The three servers, n0 to n2, are as simple as the scenario allows. Clients send requests to n0 and n2, and n1 acts
-//! only as a voter and follower. A server starts a new election for every client request, and wins if n1 votes for it.
-//! A client's append only adds an entry to the local log, and returns an indefinite error. The entry is replicated when
-//! a client next reads from that server.
+//! The three servers, n0 to n2, are as simple as the scenario allows. Clients send requests only to n0 and n2. Server
+//! n1 just votes and stores entries. A server starts a new election for every client request, and wins if n1 votes for
+//! it. When a client appends a value, the server adds an entry to its own log and returns an indefinite error. The
+//! server does not replicate the entry until it handles a read.
 
 use std::cell::{Cell, RefCell};
 
@@ -72,7 +72,7 @@ impl Server {
     async fn campaign(&self, cx: &Context) -> Result<u64> {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let node_index = node_index.expect("the node is in the cluster") as u64;
-        // Each server uses only terms that equal its index modulo 3, so no two candidates share a term.
+        // Pick a higher term with `term % 3 == node_index`, so that no two candidates share a term.
         let term = 3 * (self.term.get() / 3 + 1) + node_index;
         self.term.set(term);
         let (last, length) = self.last_term_and_length();
@@ -89,7 +89,7 @@ impl Server {
         Err(Error::timeout("not replicated yet"))
     }
 
-    /// Wins an election, commits the log by replicating it to n1, and returns the log's values.
+    /// Becomes leader, commits the log by replicating it to n1, and returns the log's values.
     async fn read(&self, cx: &Context) -> Result<Vec<u64>> {
         let term = self.campaign(cx).await?;
         if self.appends_no_op {

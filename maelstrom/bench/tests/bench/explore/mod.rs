@@ -16,7 +16,7 @@ use eddy_bench::simulation::Simulation;
 use eddy_bench::simulation::explore::{Scope, explore};
 
 /// Asserts that some schedule makes the buggy version panic with a message that contains `expected_text`. Also asserts
-/// that the correct version passes under all schedules.
+/// that the correct version passes under every schedule in `scope`.
 ///
 /// `run` runs one simulation. Its second argument is `true` for the buggy version and `false` for the correct version.
 fn assert_search_finds_bug(

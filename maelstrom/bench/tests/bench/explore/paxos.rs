@@ -1,6 +1,7 @@
-//! Tests that an exhaustive search of message and crash orders finds a bug in single-decree Paxos (Lamport, "Paxos made
-//! simple", 2001). An acceptor must remember its promises across crashes. The buggy version does not write its promises
-//! to disk.
+//! Tests that exhaustive search finds a deliberate bug in an implementation of single-decree Paxos (Lamport, "Paxos
+//! made simple", 2001). The search tries every order of message deliveries and crashes.
+//!
+//! An acceptor must remember its promises across crashes. The buggy version does not write its promises to disk.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -74,8 +75,8 @@ impl Paxos {
         Ok(())
     }
 
-    /// Proposes a value. The cluster has three nodes and only n0 and n2 propose, so the proposer and n1 always form a
-    /// majority.
+    /// Proposes a value. The cluster has three nodes, and only n0 and n2 propose. Each proposer uses two acceptors,
+    /// itself and n1, which form a majority.
     async fn propose(&self, value: u64, cx: &Context) -> Result<Reply> {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let ballot = 1 + node_index.expect("the node is in the cluster") as u64;

@@ -1,5 +1,5 @@
-//! Tests that an exhaustive search of message orders finds a known bug in a replicated register. The algorithm is from
-//! Attiya, Bar-Noy and Dolev (1995).
+//! Tests that an exhaustive search over message orderings finds a known bug in a replicated register. The register uses
+//! the ABD algorithm (Attiya, Bar-Noy and Dolev, 1995).
 //!
 //! In the correct algorithm, a read *writes back* its value to a majority before returning the value. The buggy version
 //! skips this step. A read may then return a value that only one node has, and a later read may miss that value.
@@ -18,7 +18,7 @@ use super::assert_search_finds_bug;
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd, Serialize, Deserialize)]
 struct Version(u64, Option<u64>);
 
-/// Clients send `Read` and `Write`. Nodes send `Load` and `Store` to get and set a peer's version.
+/// Clients send `Read` and `Write`. A node sends `Load` to get a peer's `Version`, and `Store` to update it.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {

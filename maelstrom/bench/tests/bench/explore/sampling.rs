@@ -21,7 +21,7 @@ const BUGS: [(&str, RunFn, usize); 4] = [
     ("commit rule", super::commit_rule::run, 0),
 ];
 
-/// The number of runs after which a search gives up.
+/// The maximum number of runs per measurement.
 const RUNS_MAX: u64 = 40_000;
 
 /// Formats the mean number of runs needed to find a bug, given that `failure_count` out of `run_count` runs failed.
@@ -67,9 +67,9 @@ fn measure_with_sampled_schedules(run: RunFn, crashes: usize, sampling: Sampling
     mean_runs_to_failure(failure_count.into_inner(), search_result.runs)
 }
 
-/// Prints a table, and asserts nothing. The first two result columns use random latencies. The column labeled `pump`
-/// uses the default network, where each node has one delivery queue, so a slow message can hold up a faster one. For
-/// the column labeled `latencies`, the network delivers every message independently. The remaining columns use sampled
+/// Prints a table, and asserts nothing. The columns `pump` and `latencies` both use random latencies. `pump` is the
+/// default network, which delivers ("pumps") each node's messages from a single queue, so a slow message can hold up a
+/// faster one. For `latencies`, the network delivers every message independently. The remaining columns use sampled
 /// schedules.
 #[test]
 #[ignore = "a measurement that takes minutes"]

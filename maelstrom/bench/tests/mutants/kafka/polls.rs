@@ -5,8 +5,9 @@ use glomers::prelude::*;
 
 use super::{Correct, LogStore};
 
-/// A way to corrupt the result of a poll. Each nonempty result is corrupted with probability `1 / ONE_IN`.
+/// A way to corrupt the result of a poll.
 pub trait Distortion: Default + 'static {
+    /// On average, one in this many nonempty results is corrupted.
     const ONE_IN: u32;
 
     /// Corrupts a poll result, which is a list of `(offset, message)` pairs.
@@ -108,7 +109,8 @@ pub struct ReturnsUnsentMessages;
 impl LogStore for ReturnsUnsentMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         let mut messages = Correct.poll(key, from, cx).await?;
-        // Clients send consecutive integers to each key, up to 16 (the default of `--max-writes-per-key`).
+        // The messages for each key are consecutive integers, so the next message is easy to guess. Clients never send
+        // a number above 16 (the default of `--max-writes-per-key`).
         let guess = messages
             .last()
             .and_then(|(offset, msg)| Some((offset + 1, msg.as_u64()? + 1)));

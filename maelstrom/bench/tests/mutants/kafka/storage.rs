@@ -1,5 +1,5 @@
-//! Mutants with bugs in how they store messages. A *mutant* is a deliberately broken `LogStore`. By default, a mutant
-//! behaves like `Correct`, which keeps each log in lin-kv.
+//! Deliberately broken implementations (*mutants*) of `LogStore`, with bugs in how they store messages. Any trait
+//! method that a mutant does not override behaves as in `Correct`, the implementation that keeps each log in lin-kv.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::{Correct, Log, LogStore};
 
-/// Acknowledges one message in a hundred without storing it, which leaves a gap in the log.
+/// Loses one message in a hundred, but still acknowledges it. The lost message leaves a gap in the log.
 #[derive(Default)]
 pub struct LosesOneInAHundred;
 

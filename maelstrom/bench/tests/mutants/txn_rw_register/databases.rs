@@ -23,7 +23,8 @@ impl Database for Serial {
     }
 }
 
-/// Makes writes visible before their transaction commits. One transaction in five then aborts and undoes its writes.
+/// Makes writes visible before their transaction commits. On average, one in five transactions then aborts and undoes
+/// its writes.
 #[derive(Default)]
 pub struct RollsBack(RefCell<Registers>);
 
@@ -85,9 +86,9 @@ impl Database for WritesBeforeReading {
 
 /// Lets a transaction read the values that a concurrent transaction is going to write, even before the writes execute.
 ///
-/// The checker infers the order of each register's versions, and this flaw causes a cycle in that order. At the read
-/// uncommitted level, the checker can detect no other anomaly, because a read of a register reveals little about the
-/// order of the writes.
+/// The checker infers the order of each register's versions, and such reads cause a cycle in that order. This cycle is
+/// the only anomaly that the checker can detect under the read-uncommitted model. The reason is that reading a register
+/// reveals little about the order of the writes.
 #[derive(Default)]
 pub struct ReadsPendingWrites {
     next_txn_id: Cell<u64>,

@@ -1,7 +1,8 @@
 //! Counts the unanswered calls that the linearizability search has placed in a linearization.
 //!
-//! An *unanswered* call got no response, so it may or may not have taken effect. Equal unanswered
-//! calls are interchangeable and form a *class*. There is one count per class.
+//! An *unanswered* call got no response, so it may or may not have taken effect. Unanswered calls
+//! with the same operation and arguments are interchangeable. They form a *class*, and each class
+//! has one count.
 
 /// A multiset of classes, stored as `(class, count)` pairs that are sorted by class. A class
 /// without a pair has a count of zero.

@@ -5,17 +5,18 @@
 //! the register's value. There are two kinds of calls:
 //!
 //! - *Answered* calls have returned. They are *required*: all of them must be placed. They are
-//!   sorted by return time, and a configuration's *layer* is the index of the first unplaced call.
+//!   sorted by return time. A configuration's *layer* is the index of the first answered call that
+//!   has not been placed.
 //! - *Unanswered* calls may or may not have taken effect, so they are *optional*. Placing such a
 //!   call *spends* it. Calls are *equal* if they have the same operation and arguments. Equal
 //!   unanswered calls form a *class*.
 //!
-//! Calls are placed just in time (Lowe, "Testing for linearizability", 2017). In layer *k*, the
-//! search considers only the *pending* calls: those that were in progress when call *k* returned.
-//! Three rules reduce the number of configurations without changing the verdict:
+//! The search uses just-in-time linearization (Lowe, "Testing for linearizability", 2017). In layer
+//! *k*, the search considers only the *pending* calls: those that were in progress when answered
+//! call *k* returned. Three rules reduce the number of configurations without changing the verdict:
 //!
-//! - A read that matches the state is placed immediately, because it changes nothing and must be
-//!   placed eventually.
+//! - If a pending read's result matches the state, the read is placed immediately. It must be
+//!   placed eventually, and placing it does not change the state.
 //! - Equal pending calls are placed in the order in which they return, with unanswered calls last.
 //!   This rule is safe because two equal calls can always swap places.
 //! - An unanswered call is placed only to reach a state that an answered call needs.
@@ -30,8 +31,8 @@ use super::problem::{Problem, Step, insert_sorted, remove_sorted};
 /// A limit on how often an unanswered call may take effect.
 ///
 /// All variants except `Once` relax the check. A relaxed check is cheaper, but accepts more
-/// histories. A rejection by a relaxed check still proves that the history is not linearizable, but
-/// an acceptance proves nothing.
+/// histories. If a relaxed check rejects a history, the history is not linearizable. If it accepts
+/// a history, that proves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ReuseLimit {
     /// Each call may take effect at most once. This limit makes the check exact.
@@ -50,10 +51,10 @@ pub(super) struct Configuration {
     pub layer: u32,
     /// The current state of the register.
     pub state: Symbol,
-    /// The indices of the placed writes and compare-and-sets. Only indices greater than `layer` are
-    /// stored.
+    /// The indices of the placed writes and compare-and-sets. Indices below `layer` are omitted,
+    /// because those calls have all been placed.
     pub writes: Vec<u32>,
-    /// The indices of the placed reads. Only indices greater than `layer` are stored.
+    /// The indices of the placed reads. Indices below `layer` are omitted here too.
     pub reads: Vec<u32>,
     /// For each class, the number of unanswered calls that have been placed.
     pub spent: ClassCounts,
@@ -67,28 +68,29 @@ pub(super) struct Move {
     pub steps: Vec<Step>,
 }
 
-/// The result of searching for moves that start with a *path*, which is a sequence of unanswered
-/// calls.
+/// A *path* is a sequence of unanswered calls. This struct holds the moves that start with a path,
+/// and some by-products of finding them.
 #[derive(Default)]
 pub(super) struct PathSearchResult {
     /// The moves, sorted so that the most promising move is last.
     pub moves: Vec<Move>,
-    /// A path is *blocked* if it needs more calls of a class than are left. This field holds a
-    /// limit for each class that blocked a path. The blocked paths stay blocked as long as the
-    /// number of spent calls in that class is at or above the limit.
+    /// A class *blocks* a path if the path needs more calls of that class than remain unspent. For
+    /// each class that blocked a path, this field holds a threshold. The class blocks the same
+    /// paths in any configuration that has spent at least that many of its calls.
     pub blocking_limits: ClassCounts,
-    /// The cost of finding the moves, in units of the search budget.
+    /// The cost of finding the moves, expressed as an equivalent number of visited configurations.
     pub effort: usize,
 }
 
-/// The unit of the search budget is one visited configuration. This many comparisons between paths
-/// cost one unit.
+/// The search has a budget, which is measured in visited configurations. Comparing two paths this
+/// many times costs as much as visiting one configuration.
 const COMPARISONS_PER_CONFIGURATION: usize = 16;
 
 /// A sequence of unanswered calls, and the state after those calls.
 #[derive(Clone, Default)]
 struct UnansweredPath {
     state: Symbol,
+    /// For each class, the number of calls that the path would spend.
     used: ClassCounts,
     steps: Vec<Step>,
 }
@@ -111,6 +113,7 @@ impl Problem {
     /// Places all pending reads that match the state, and advances the layer as far as possible.
     fn place_reads(&self, mut config: Configuration, mut steps: Vec<Step>) -> Move {
         while config.layer < self.layer_count() {
+            // Passing `false` selects the reads. `true` would select writes and compare-and-sets.
             for read in self.pending(config.layer, false) {
                 if self.op(read).required_value() == Some(config.state)
                     && config.reads.binary_search(&read).is_err()
@@ -122,8 +125,8 @@ impl Problem {
             if !remove_sorted(&mut config.reads, config.layer)
                 && !remove_sorted(&mut config.writes, config.layer)
             {
-                // Forget a class's spent count once no remaining call can observe the value that
-                // the class writes.
+                // If no remaining call can observe the value that a class writes, the class no
+                // longer matters. Forget its spent count.
                 config
                     .spent
                     .retain(|class| self.available_count(class, config.layer) > 0);
@@ -232,11 +235,12 @@ impl Problem {
     }
 
     /// Returns the possible paths from `config`, starting with the empty path. Returns `None` if
-    /// the cost exceeds `max_effort`. Also fills in `effort` and `blocking_limits`.
+    /// the cost exceeds `max_effort`. Also fills in the `effort` and `blocking_limits` fields of
+    /// the last argument.
     ///
     /// `classes` lists the classes that a path may use, as `(class, number of available calls)`. A
-    /// new path is skipped if a known path reaches the same state using a subset of the new path's
-    /// calls.
+    /// new path is redundant, and is skipped, if a subset of its calls is already known to reach
+    /// the same state.
     fn explore_paths(
         &self,
         config: &Configuration,
@@ -299,10 +303,11 @@ impl Problem {
         Some(reached_paths)
     }
 
-    /// Determines how `reuse_limit` applies to a call that belongs to `class` and writes `state`.
-    /// Each class has a counter of spent calls. Returns which counter to increment (as a class
-    /// number) and the maximum for that counter. Returns `None` if the call may be reused without
-    /// limit.
+    /// Applies `reuse_limit` to a call that belongs to `class` and writes `state`.
+    ///
+    /// Each class has a counter of spent calls, but a call may be charged to another class's
+    /// counter. Returns `(class to charge, maximum count)`, or `None` if the call may be reused
+    /// without limit.
     fn usage_counter(
         &self,
         class: u32,
@@ -331,8 +336,8 @@ impl Problem {
     }
 
     /// Returns the classes that can help to reach one of `target_states`, as
-    /// `(class, number of available calls)`. Omits a class if `candidates` contains an equal call,
-    /// because that answered call must be placed first.
+    /// `(class, number of available calls)`. Omits a class if its calls are equal to an answered
+    /// call in `candidates`, because the answered call must be placed first.
     fn useful_classes(
         &self,
         config: &Configuration,

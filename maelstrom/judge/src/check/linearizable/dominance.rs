@@ -1,19 +1,20 @@
-//! Memoization for the linearizability search. It stores configurations (search states), so that
-//! the search can skip any new configuration that is no better than a stored one.
+//! Memoization for the linearizability search. A cache stores the configurations (search states)
+//! seen so far. The search skips a new configuration if a stored one is at least as good.
 //!
-//! A *call* is an operation on the register. It is *answered* if it got a response. A configuration
-//! consists of the calls that have been *placed* in the linearization, and the register's resulting
-//! state. The answered calls are sorted by return time, and a configuration's *layer* is the index
-//! of the first one that has not been placed.
+//! A *call* is an operation on the register. It is *answered* if it got a response. The search
+//! builds a linearization by *placing* calls one after another. A configuration consists of the
+//! calls placed so far and the register's resulting state. The answered calls are sorted by return
+//! time. A configuration's *layer* is the index of the first answered call that has not been
+//! placed.
 //!
 //! An unanswered call may or may not have taken effect, so placing it is optional. Once placed, it
 //! is *spent*. Equal unanswered calls form a *class*, and `ClassCounts` stores how many calls of
 //! each class are spent.
 //!
-//! Consider two configurations A and B with the same layer, the same state and the same placed
-//! writes. A **dominates** B if A has placed all the reads that B has placed, and B has spent all
-//! the unanswered calls that A has spent. Any way to complete the linearization from B then also
-//! works from A.
+//! Suppose that configurations X and Y have the same layer and state, and have placed the same
+//! answered writes. X **dominates** Y if two more conditions hold. First, X has placed every read
+//! that Y has placed. Second, Y has spent every call that X has spent. Any way to complete the
+//! linearization from Y then also works from X.
 
 use super::class_counts::ClassCounts;
 use super::configuration::Configuration;
@@ -40,8 +41,9 @@ struct StoredConfiguration {
 }
 
 impl DominanceCache {
-    /// Looks for a stored configuration that dominates `config`. If there is one, returns the
-    /// subset of `config.spent` that matches the spent calls of the stored configuration.
+    /// Looks for a stored configuration that dominates `config`. If there is one, `config` has
+    /// spent a matching call for each call that the stored configuration has spent. Returns those
+    /// matching calls, which are a subset of `config.spent`.
     pub fn find_dominating(
         &mut self,
         problem: &Problem,
@@ -60,8 +62,8 @@ impl DominanceCache {
         None
     }
 
-    /// Stores `config`, with the subset `spent` in place of `config.spent`. Removes the stored
-    /// configurations that the new entry dominates.
+    /// Stores `config`, but records only the calls in `spent` as spent. `spent` must be a subset of
+    /// `config.spent`. Removes the stored configurations that the new entry dominates.
     pub fn insert(&mut self, problem: &Problem, config: &Configuration, spent: ClassCounts) {
         let entries = self.stored.entry(key(config)).or_default();
         self.comparisons += entries.len();
@@ -97,14 +99,16 @@ fn key(config: &Configuration) -> Key {
 /// that were used. Returns `None` if some call in `other` has no match.
 ///
 /// Equal calls match. A compare-and-set in `other` also matches a write in `spent` that sets the
-/// same value. A write is legal in any state, so spending the write restricts the search at least
-/// as much as spending the compare-and-set.
+/// same value. A write is legal in any state, so it can do anything that the compare-and-set can
+/// do. Spending the write is therefore at least as great a loss as spending the compare-and-set.
 fn covering_subset(
     problem: &Problem,
     other: &ClassCounts,
     spent: &ClassCounts,
 ) -> Option<ClassCounts> {
-    // This loop rejects most inputs before anything is allocated.
+    // This loop rejects most inputs before anything is allocated. `problem.optional` lists the
+    // classes. For a class of compare-and-sets, `substitute_write` is the class of the matching
+    // writes.
     for (class, count) in other.iter() {
         let shortfall = count.saturating_sub(spent.get(class));
         if shortfall > 0

@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::register::KeyHistory;
 use super::window::Window;
 
-/// Draws one bar for each call (operation) in `window`, which is an excerpt of the key's history. `impossible_call` is
-/// the index of the call that cannot be linearized. Its bar gets a marker.
+/// Draws one bar for each call (operation) in `window`. The window is an excerpt of one key's
+/// history. `impossible_call` is the index of the call that cannot be linearized, and that call's
+/// bar gets a marker.
 ///
 /// Only the order of events matters, so the bars are not to scale. The actual times appear next to the bars.
 pub(super) fn draw_timeline(
@@ -49,7 +50,7 @@ pub(super) fn draw_timeline(
     text
 }
 
-/// Formats a time in milliseconds, as in `12.900 ms`.
+/// Formats a duration as a number of milliseconds, such as `12.900 ms`.
 pub(super) fn format_millis(time: Duration) -> String {
     format!("{:.3} ms", time.as_secs_f64() * 1e3)
 }

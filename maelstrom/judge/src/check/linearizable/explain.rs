@@ -1,9 +1,9 @@
 //! Explains why the history of one key is not linearizable. Each key is a register, and each
-//! operation on it is a *call*, which is identified by its index in `KeyHistory::calls`.
+//! operation on the register is a *call*. A call is identified by its index in `KeyHistory::calls`.
 //!
-//! An explanation usually shows a *window*: the shortest time span of the history whose calls
-//! cannot be ordered. If every value was written only once, the explanation shows the calls that
-//! involve the conflicting values instead.
+//! An explanation usually shows a *window*: the shortest time span in which the calls cannot be
+//! ordered. If every value was written only once, the checker can instead identify the values that
+//! conflict. The explanation then shows the calls that read or write those values.
 //!
 //! The *stuck* call is the first call that cannot be linearized. A *setter* of a value is a write
 //! or a compare-and-set that stores the value. An *unanswered* call never returned. A window's
@@ -35,7 +35,8 @@ pub(super) struct Explanation {
     pub calls: Vec<usize>,
     /// The call that cannot be linearized.
     pub stuck: usize,
-    /// The values that the register could hold when `stuck` ran. `stuck` needs a different value.
+    /// The values that the register could hold when the stuck call ran. That call needs a different
+    /// value.
     pub states: BTreeSet<Symbol>,
 }
 
@@ -163,7 +164,6 @@ fn calls_to_draw(violation: &Violation) -> (Vec<usize>, usize) {
     (calls, omitted)
 }
 
-/// Describes the reason for a conflict.
 fn describe_conflict(key: &KeyHistory<'_>, reason: &Reason) -> String {
     let describe = |call: usize| key.describe_op(key.calls[call].op);
     match *reason {
@@ -207,8 +207,8 @@ fn describe_conflict(key: &KeyHistory<'_>, reason: &Reason) -> String {
     }
 }
 
-/// Returns a sentence about the earlier calls, which can be ordered. Returns an empty string if
-/// `earlier_count` is zero.
+/// Returns a sentence saying that the calls before the stuck call can be ordered. `earlier_count`
+/// is the number of those calls. If it is zero, returns an empty string.
 fn describe_ordered_prefix(earlier_count: usize) -> String {
     let operations = match earlier_count {
         0 => return String::new(),
@@ -260,8 +260,7 @@ pub(super) fn explain_stuck(
     }
 }
 
-/// Describes the values that the register could hold when `stuck` ran. `stuck` needs a different
-/// value.
+/// Describes the values that the register could hold when the stuck call ran.
 fn describe_possible_values(
     key: &KeyHistory<'_>,
     stuck: usize,
@@ -286,9 +285,11 @@ fn describe_possible_values(
     format!(": the register could only hold {values_text}.")
 }
 
-/// Returns the values that unanswered calls could produce from `states`, including `states` itself.
-/// Each call may take effect any number of times, but its invocation must precede the history index
-/// `invoked_before`.
+/// Returns the values in `states`, plus every value that unanswered calls could produce from them.
+/// Considers only calls that were invoked before the history index `invoked_before`.
+///
+/// The result is an overestimate, because this function lets each call take effect any number of
+/// times.
 fn reachable_states(
     key: &KeyHistory<'_>,
     states: &BTreeSet<Symbol>,
@@ -321,7 +322,7 @@ fn format_alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> Strin
     }
 }
 
-/// Describes the possible source of the value that `stuck` observed. Returns `None` if there is
+/// Describes which call could have set the value that `stuck` observed. Returns `None` if there is
 /// nothing useful to say.
 fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
@@ -359,8 +360,7 @@ fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) 
     last.map(|(_, setter)| describe_last_setter(key, setter))
 }
 
-/// Returns a fallback window. It is shown if the checker cannot find a short window that proves the
-/// violation.
+/// Returns the window to show if the checker cannot find a short window that proves the violation.
 ///
 /// The result contains the stuck call and the last few relevant calls that returned before it. A
 /// call is relevant if it is a setter or overlaps the stuck call. Setters that were still in

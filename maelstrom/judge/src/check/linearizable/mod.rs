@@ -7,10 +7,10 @@
 //! A *call* is the checker's compact representation of an operation.
 //!
 //! [`check`] splits a history by key (module `register`) and searches for a legal order for each
-//! key (module `search`). Two special cases need no search. Module `unique_writes` handles keys
-//! whose written values are all distinct, and module `overwritten` detects stale reads. If a key
-//! has no legal order, module `window` finds the shortest sequence of operations that cannot be
-//! ordered, and module `explain` describes the violation.
+//! key (module `search`). Two special cases need no search: `unique_writes` handles keys whose
+//! written values are all distinct, and `overwritten` detects stale reads. If a key has no legal
+//! order, `window` finds the shortest sequence of operations that cannot be ordered, and `explain`
+//! describes the violation.
 
 mod class_counts;
 mod configuration;
@@ -46,8 +46,8 @@ pub(crate) use self::model::{RegisterOp, Symbol};
 pub(crate) use self::problem::Call;
 pub(crate) use self::register::INITIAL_SYMBOL;
 
-/// The search budget for one key, which is the maximum number of configurations (search states) to
-/// examine or compare. The checker first tries several cheap searches, which together stay within
+/// The search budget for one key: the maximum number of configurations (search states) that a
+/// search may examine. The checker first tries several cheap searches, which together stay within
 /// this limit. If they are inconclusive, a final search may use the full limit again. If that
 /// search also runs out of budget, the key's verdict is `unknown`.
 ///
@@ -61,7 +61,8 @@ const BUDGET: usize = 10_000_000;
 /// instead.
 ///
 /// `UniqueWrites` is faster, but the search is tried first because it gives better explanations.
-/// The search identifies operations that contradict each other no matter what happened before them.
+/// The search can point to a few operations that contradict each other, regardless of the earlier
+/// history.
 const UNIQUE_WRITES_BUDGET: usize = 2_000;
 
 /// The result of checking a key-value store for linearizability. The store's operations are `read`,
@@ -88,8 +89,8 @@ struct KeyAnalysis {
 #[derive(Default)]
 #[non_exhaustive]
 pub struct Options<'a> {
-    /// Whether a read of `nil` means that the register was empty. If this is `false`, a read of
-    /// `nil` is legal whatever the register holds, as in Maelstrom.
+    /// If `true`, a read may return `nil` only while the register is empty. If `false`, a read of
+    /// `nil` is always legal, as in Maelstrom.
     pub nil_is_a_value: bool,
     /// The initial value of every register.
     pub initial: Value,
@@ -100,8 +101,8 @@ pub struct Options<'a> {
 /// Checks that each key of a history behaves like a register whose initial value is `nil`.
 ///
 /// Invocations have the value `[key nil]` for `read`, `[key v]` for `write` and `[key [from to]]`
-/// for `cas`. A completed read has `[key v]`. As in Maelstrom, a read of `nil` is legal whatever
-/// the register holds. If no operation has a key, the history is treated as a single register.
+/// for `cas`. A completed read has `[key v]`. As in Maelstrom, a read that returns `nil` is always
+/// legal. If no operation has a key, the history is treated as a single register.
 pub fn check(history: &History) -> LinKvAnalysis {
     check_with(history, &Options::default())
 }
@@ -117,7 +118,7 @@ pub(crate) fn check_keyed_history(history: &History, options: &Options<'_>) -> L
     check_with_budget(history, BUDGET, options)
 }
 
-/// Like [`check_with`], but uses `budget` instead of `BUDGET`.
+/// Like `check_keyed_history`, but uses `budget` instead of `BUDGET`.
 fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) -> LinKvAnalysis {
     let keys = register::by_key(history, options);
     let keys = keys.into_iter().map(|key| {
@@ -187,8 +188,8 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
             report::linearizable(key, order.as_deref())
         }
         Outcome::NotLinearizable(Frontier { layer, states }) => {
-            // Of the calls that returned, the first `layer` can be linearized, but the next one
-            // cannot.
+            // `problem.required` lists the answered calls by return time. The calls before index
+            // `layer` can be linearized, but the call at that index cannot.
             let stuck_call = problem.required[layer as usize].input_index;
             report::not_linearizable(
                 key,
@@ -205,11 +206,11 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 ///
 /// 1. A sweep that lets unanswered operations take effect any number of times. Most
 ///    non-linearizable histories fail even this relaxed check.
-/// 2. A sweep that lets each unanswered operation take effect at most once. This sweep either
-///    finishes quickly or has too many choices to finish at all.
-/// 3. One sweep per register value. Each of these sweeps limits the unanswered writes of its value,
-///    and lets all other unanswered operations repeat freely. It detects a history that would need
-///    more writes of that value than the clients invoked.
+/// 2. A sweep that lets each unanswered operation take effect at most once. This check is exact. It
+///    either finishes quickly or has too many configurations to finish at all.
+/// 3. One sweep for each value *v*. If there are *n* unanswered writes of *v*, they may take effect
+///    at most *n* times in total. All other unanswered operations may repeat freely. This sweep
+///    detects a history that needs more writes of *v* than the clients invoked.
 /// 4. A depth-first search that memoizes its dead ends. This search gets the whole budget.
 fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
     let written_values = problem.states_of_optional_calls();

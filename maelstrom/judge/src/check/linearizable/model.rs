@@ -3,7 +3,8 @@
 /// A register value, interned as a small integer.
 pub type Symbol = u32;
 
-/// An operation on a register together with its result. Equal operations are interchangeable.
+/// An operation on a register together with its result. The linearizability search treats equal operations as
+/// interchangeable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RegisterOp {
     /// A read that returned this value.
@@ -17,8 +18,8 @@ pub enum RegisterOp {
 impl RegisterOp {
     /// Returns the value that the register must hold before the operation, or `None` if any value is acceptable.
     ///
-    /// If the register holds a different value, the linearizability search looks for an unanswered operation that could
-    /// have written the required value.
+    /// If the register holds a different value, the search looks for a possible writer of the required value among the
+    /// operations whose outcome is unknown.
     pub fn required_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),

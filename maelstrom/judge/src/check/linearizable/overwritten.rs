@@ -2,9 +2,9 @@
 //! observed had already been overwritten.
 //!
 //! A *setter* is a call that stores a value: a write or a successful compare-and-set. Suppose that call R observed
-//! value *v*, and that S is a setter of *v*. S is ruled out as the source of that value in two cases. The first case is
-//! that S began after R returned. The second case is that a setter of another value ran entirely between S and R. If
-//! every setter of *v* is ruled out, R is a stale read and the history is not linearizable.
+//! value *v*, and that S is a setter of *v*. S is ruled out as the source of that value if S began after R returned, or
+//! if a setter of another value ran entirely between S and R. If every setter of *v* is ruled out, R is a stale read
+//! and the history is not linearizable.
 //!
 //! The check takes O(*n* log *n*) time, no matter how many calls are concurrent.
 
@@ -19,8 +19,8 @@ use super::register::INITIAL_SYMBOL;
 pub(super) struct StaleReadProof {
     /// The call that observed the overwritten value.
     pub call: usize,
-    /// The last setter of the observed value, by return time. This is `None` if the observed value is the register's
-    /// initial value and no call had set it again.
+    /// The setter of the observed value. If there are several, this is the one that returned last. `None` means that
+    /// the observed value was the register's initial value, and no call had stored it.
     pub setter: Option<usize>,
     /// A setter of another value. It began after `setter` returned, and returned before `call` began.
     pub overwriter: usize,
@@ -68,9 +68,9 @@ pub(super) fn find(calls: &[Call]) -> Option<StaleReadProof> {
     None
 }
 
-/// The setters of each value. A value's list has one `(invoked, last_to_return)` entry per setter, sorted by the
-/// invocation time `invoked`. `last_to_return` is a running maximum: the setter with the latest return time, up to and
-/// including this entry.
+/// Maps each value to a list with one entry per setter of that value, in invocation order. An entry is a pair
+/// `(invoked, last_to_return)`. `invoked` is the setter's invocation time. `last_to_return` is a running maximum: of
+/// all the setters invoked up to that time, it is the one that returned last.
 struct Setters(BTreeMap<Symbol, Vec<(usize, Setter)>>);
 
 /// A call that stored a value. The register's initial value is treated as a setter that returned before all calls.
@@ -109,8 +109,8 @@ impl Setters {
         Setters(setters)
     }
 
-    /// Considers the setters of `value` that were invoked before `deadline`, and returns the one with the latest return
-    /// time. Returns `None` if there is no such setter.
+    /// Among the setters of `value` that were invoked before `deadline`, finds the one that returned last. Returns
+    /// `None` if there is no such setter.
     fn last_setter(&self, value: Symbol, deadline: Option<usize>) -> Option<Setter> {
         let entries = self.0.get(&value)?;
         let count = entries.partition_point(|(invoked, _)| Some(*invoked) < deadline);
@@ -118,9 +118,8 @@ impl Setters {
     }
 }
 
-/// Keeps two of the setters that were passed to `add`. The first entry is the most recently invoked setter. The second
-/// entry is the most recently invoked setter of a different value. Each entry is an
-/// `(invocation time, call index, value)` tuple.
+/// Tracks two setters: the most recently invoked setter so far, and the most recently invoked setter of any other
+/// value. Each is stored as `(invocation time, call index, value)`.
 #[derive(Default)]
 struct LatestSetters([Option<(usize, usize, Symbol)>; 2]);
 
@@ -175,7 +174,7 @@ mod tests {
             overwriter: 1,
         };
         assert_eq!(find(&calls), Some(expected));
-        // The read may have observed a concurrent write of 1.
+        // Add a write of 1 that is concurrent with the read. The read is then no longer stale.
         calls.push(call(RegisterOp::Write(1), 4, 9));
         assert_eq!(find(&calls), None);
     }
@@ -192,8 +191,8 @@ mod tests {
                     2 => RegisterOp::Write(value + 1),
                     _ => RegisterOp::Cas(value + 1, (value + 1) % 3 + 1),
                 };
-                // Scale the times by 20 and add `index`, so that no two events have the same time. The extra 10 keeps
-                // returns apart from invocations.
+                // Give every event a distinct time by splitting each time unit into 20 slots. Invocations use slot
+                // `index`, which is below 10, and returns use slot `10 + index`.
                 let returned = does_return.then_some(20 * (start + length) + 10 + index);
                 Call { op, invoked: 20 * start + index, returned }
             }).collect();

@@ -1,5 +1,5 @@
-//! Sorts and indexes the calls on one register for the linearizability search. A *state* is a value
-//! of the register.
+//! Prepares the input of the linearizability search: the calls on one register, sorted and indexed.
+//! A *state* is a value of the register.
 //!
 //! A call is *answered* if its outcome is known. Answered calls are *required*: every linearization
 //! must include them. They are sorted by return time and numbered from 0. The search *places* calls
@@ -7,8 +7,8 @@
 //! it has not placed.
 //!
 //! Unanswered calls are *optional*: they may take effect at any time after their invocation, or
-//! never. Equal unanswered calls are interchangeable, and form a *class*. The search therefore
-//! tracks only how many calls of each class it has *used* (placed).
+//! never. Unanswered calls with the same operation and arguments are interchangeable, and form a
+//! *class*. The search therefore tracks only how many calls of each class it has *used* (placed).
 
 use std::collections::BTreeMap;
 
@@ -36,16 +36,16 @@ pub(super) struct RequiredCall {
     pub input_index: usize,
 }
 
-/// A class of equal unanswered calls.
+/// A class of unanswered calls that have the same operation and arguments.
 #[derive(Debug)]
 pub(super) struct OptionalClass {
     pub op: RegisterOp,
     /// The calls in invocation order. Each pair is an invocation time and an index into the slice
     /// that was passed to `Problem::new`.
     pub members: Vec<(usize, usize)>,
-    /// The index of a class of writes that can replace these calls. This is `Some` only if these
-    /// calls are compare-and-sets, and some unanswered write sets the same new value. A write is
-    /// legal in any state, so it can always replace such a compare-and-set.
+    /// The index of another class whose calls can replace these calls. A write is legal in any
+    /// state, so it can replace a compare-and-set that stores the same value. This is `None` if
+    /// these calls are not compare-and-sets, or if no unanswered write stores that value.
     pub substitute_write: Option<u32>,
     /// The last time at which another call can observe the effect of these calls.
     pub observable_until: usize,
@@ -130,14 +130,13 @@ impl Problem {
         }
     }
 
-    /// Returns the number of layers. When the search reaches the layer with this number, it has
-    /// placed every required call.
+    /// Returns the number of layers. This equals the number of required calls.
     pub fn layer_count(&self) -> u32 {
         self.required.len() as u32
     }
 
-    /// Returns the pending calls of `layer` that match `changes_state`, in ascending order. `true`
-    /// selects the calls that write a value, and `false` selects the calls that only read.
+    /// Returns some of the pending calls of `layer`, in ascending order. If `changes_state` is
+    /// true, these are the calls that write a value. Otherwise, they are the calls that only read.
     pub fn pending(&self, layer: u32, changes_state: bool) -> impl Iterator<Item = u32> {
         let layer = layer as usize;
         let start = layer
@@ -185,7 +184,7 @@ impl Problem {
         let call = |step: &Step| match *step {
             Step::Required(call) => self.required[call as usize].input_index,
             Step::Optional(class) => {
-                // Equal calls are used in invocation order.
+                // The calls of a class are used in invocation order.
                 let used_count = &mut used[class as usize];
                 *used_count += 1;
                 self.optional[class as usize].members[*used_count - 1].1
@@ -198,16 +197,17 @@ impl Problem {
 /// Groups the observable unanswered calls into classes. Each element of `unanswered` is
 /// `(operation, invocation time, call index)`.
 ///
-/// A call A is *observable* if another call B expects the state that A writes, and B could take
-/// effect after A. B must be either an answered call or an observable unanswered call.
+/// A read *expects* the state that it returns, and a compare-and-set expects its old value. Call A
+/// is *observable* if another call B expects the state that A writes, and B could take effect after
+/// A. If B is unanswered, B must itself be observable.
 fn observable_classes(
     required: &[RequiredCall],
     unanswered: Vec<(RegisterOp, usize, usize)>,
 ) -> Vec<OptionalClass> {
     let mut last_needed_at = BTreeMap::new();
     for call in required {
-        // `required_value` is the state that a call expects. The calls are sorted by return time,
-        // so each state ends up with the latest return time of any call that expects it.
+        // Map each state to the latest return time among the calls that expect it. The calls are
+        // sorted by return time, so later times overwrite earlier ones.
         if let Some(state) = call.op.required_value() {
             last_needed_at.insert(state, call.returned);
         }

@@ -29,13 +29,13 @@ pub(super) struct KeyHistory<'a> {
     /// Whether a read that returns `nil` proves that the register was empty. If false, such a read
     /// is valid in any state.
     pub nil_is_a_value: bool,
-    /// The first operation that is not a valid register operation.
+    /// The first operation that is not a well-formed `read`, `write` or `cas`, if any.
     pub unsupported: Option<&'a Operation>,
 }
 
 /// Splits a history by key. The whole history is linearizable if and only if each key's history is
-/// (the locality property of Herlihy and Wing, 1990). Entries whose value is not a `[key argument]`
-/// pair are ignored.
+/// (the locality property of Herlihy and Wing, 1990). Operations whose value is not a
+/// `[key argument]` pair are ignored.
 pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<KeyHistory<'a>> {
     let mut key_indices = Interner::default();
     let mut keys: Vec<KeyHistory<'_>> = Vec::new();
@@ -85,8 +85,8 @@ impl<'a> KeyHistory<'a> {
 
     fn add(&mut self, invocation: &'a Operation, completion: Option<&'a Operation>) {
         self.operations.push((invocation, completion));
-        // Failed operations and reads without a response do not constrain the register, so they do
-        // not become calls. If `nil_is_a_value` is false, the same goes for reads of `nil`.
+        // Unanswered reads and failed operations do not constrain the register, so they do not
+        // become calls. If `nil_is_a_value` is false, the same goes for reads of `nil`.
         let response = match completion.map(|op| op.kind) {
             Some(Kind::Fail) => return,
             Some(Kind::Ok) => completion,
@@ -99,6 +99,7 @@ impl<'a> KeyHistory<'a> {
             ("read", Some(Value::Nil)) if !self.nil_is_a_value => return,
             ("read", Some(value)) => Some(RegisterOp::Read(self.intern_symbol(value))),
             ("write", Some(value)) => Some(RegisterOp::Write(self.intern_symbol(value))),
+            // `[from to]` has the same shape as `[key argument]`, so the same function splits it.
             ("cas", Some(pair)) => key_and_argument(pair).map(|(from, to)| {
                 RegisterOp::Cas(self.intern_symbol(from), self.intern_symbol(to))
             }),
@@ -124,8 +125,8 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Converts the failed `write` and `cas` operations into calls, as if they had succeeded. Skips
-    /// an operation if one of its values has no symbol. Such a value appears in none of
-    /// `self.calls`.
+    /// any operation that mentions a value without a symbol, because no call in `self.calls` uses
+    /// such a value.
     pub fn failed_calls(&self) -> impl DoubleEndedIterator<Item = Call> {
         let symbol = |value: &Value| Some(self.symbols.get(value)? as Symbol);
         self.operations

@@ -2,7 +2,10 @@
 //! the same fields as a report from Knossos, Jepsen's linearizability checker.
 //!
 //! In Knossos, a *configuration* is a state of the register together with the operations that are
-//! still pending. A *path* is a sequence of operations whose last operation is illegal.
+//! still pending. A *path* is a sequence of operations that ends in an illegal operation.
+//!
+//! A *call* is one operation on the register. Its fields `invoked` and `returned` are indices into
+//! the history.
 
 use super::KeyAnalysis;
 use super::explain::Explanation;
@@ -31,9 +34,9 @@ pub(super) fn linearizable(key: &KeyHistory<'_>, order: Option<&[usize]>) -> Key
     }
 }
 
-/// Returns the configuration at the end of a linearization. It holds the register's state and the
-/// last operation that returned. Its pending operations are those that never returned and are not
-/// in the linearization.
+/// Returns the configuration at the end of a linearization. The configuration holds the register's
+/// state and the last completed operation in the linearization. An operation counts as pending if
+/// it never returned and is not in the linearization.
 fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
     let state = order.iter().fold(INITIAL_SYMBOL, |state, &call| {
         let next = key.calls[call].op.step(state);
@@ -122,7 +125,8 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
     }
 }
 
-/// Returns the report for a key whose check reached no verdict within `budget` configurations.
+/// Returns the report for a key that has no verdict, because the search stopped at its limit of
+/// `budget` configurations.
 pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     let unanswered = key
         .calls

@@ -9,12 +9,13 @@
 //!
 //! An *answered* call has returned, and must be placed. An *unanswered* call may or may not have
 //! taken effect, so placing it is optional. An unanswered call is *spent* once the search has
-//! placed it. Equal unanswered calls form a *class*.
+//! placed it. Unanswered calls that are interchangeable form a *class*.
 //!
-//! The more calls are spent, the fewer options the search has left. Recording a separate dead end
-//! for every combination of spent calls would be wasteful, so each dead end is stored with its
-//! *cause*. The cause holds one count per class. If at least that many calls of each class are
-//! spent, the configuration is known to fail, and the search backtracks at once. An empty cause
+//! A *dead end* is a configuration that leads to no linearization. Spending more calls only removes
+//! options, so it never helps the search out of a dead end. The search therefore does not record a
+//! dead end for every combination of spent calls. Instead, it stores each dead end with a *cause*,
+//! which is a threshold for each class. If the number of spent calls reaches the threshold in every
+//! class, the configuration is known to fail, and the search backtracks at once. An empty cause
 //! means that the configuration fails no matter which calls are spent.
 
 use std::collections::BTreeSet;
@@ -33,7 +34,7 @@ pub(super) enum Outcome {
     Linearizable(Option<Vec<Step>>),
     /// The calls are not linearizable.
     NotLinearizable(Frontier),
-    /// The budget is exhausted.
+    /// The search used up its budget of work before it reached a verdict.
     Undecided,
 }
 
@@ -41,9 +42,10 @@ pub(super) enum Outcome {
 /// they returned. The first `layer` calls can be linearized, but the next call cannot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Frontier {
-    /// The number of calls that can be linearized, which is also the index of the next call.
+    /// The number of answered calls that can be linearized. This is also the index of the first
+    /// call that cannot be linearized.
     pub layer: u32,
-    /// The register's possible values just before that next call.
+    /// The register's possible values just before the call at index `layer`.
     pub states: BTreeSet<Symbol>,
 }
 
@@ -91,6 +93,8 @@ pub(super) fn search(
                 _ => Outcome::NotLinearizable(search.frontier),
             };
         };
+        // A configuration's `layer` is the index of the first answered call that has not been
+        // placed. Once that index is past the last call, the linearization is complete.
         if next.to.layer == problem.layer_count() {
             let path = search.path.iter().flat_map(|frame| &frame.last_move.steps);
             return Outcome::Linearizable(Some(path.chain(&next.steps).copied().collect()));
@@ -126,8 +130,8 @@ struct Frame {
     moves: Vec<Move>,
     /// Whether the moves that spend unanswered calls have been added to `moves`.
     has_added_unanswered_moves: bool,
-    /// The combined cause of this frame's failed moves. If at least this many calls of each class
-    /// are spent, every move tried so far fails or is unavailable.
+    /// The combined cause of this frame's failed moves. If the spent calls reach these thresholds,
+    /// every move tried so far fails or is unavailable.
     cause: ClassCounts,
 }
 
@@ -161,8 +165,9 @@ impl Search<'_> {
             self.effort += paths.effort;
             frame.moves = paths.moves;
             frame.has_added_unanswered_moves = true;
-            // Some moves were unavailable because too many calls of a class were already spent. Add
-            // those counts to the cause.
+            // Some moves were unavailable because too many calls of a class were already spent. For
+            // each such class, `blocking_limits` holds the threshold at which the moves become
+            // unavailable. Merge these thresholds into the cause.
             for (class, count) in paths.blocking_limits.iter() {
                 frame.cause.raise(class, count);
             }
@@ -170,8 +175,8 @@ impl Search<'_> {
         self.roots.pop()
     }
 
-    /// Pushes a configuration onto the stack, unless it is a known dead end. No check for cycles is
-    /// needed, because every move places one more answered call.
+    /// Pushes the configuration that `last_move` leads to, unless it is a known dead end. No check
+    /// for cycles is needed, because every move places one more answered call.
     fn push_frame(&mut self, last_move: Move) {
         if let Some(cause) = self.dead_ends.find_dominating(self.problem, &last_move.to) {
             self.propagate_cause(&cause, &last_move.steps);

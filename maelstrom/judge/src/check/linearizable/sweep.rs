@@ -8,10 +8,11 @@
 //! linearized the first *k* of these calls, but not the next one. The sweep frees a layer after it
 //! has expanded all configurations in that layer.
 //!
-//! One configuration *dominates* another if it got just as far but used fewer unanswered calls. The
-//! sweep holds all configurations of a layer at once, so it can discard a dominated configuration
-//! without exploring it. This is the sweep's advantage over the depth-first search, which must
-//! explore a dead end before it can prune similar configurations.
+//! One configuration *dominates* another if it has made the same progress but has linearized fewer
+//! unanswered calls. The sweep holds all configurations of a layer at once, so it can discard a
+//! dominated configuration without exploring it. This is the sweep's advantage over the depth-first
+//! search (module `search`), which must explore a dead end before it can prune similar
+//! configurations.
 
 use std::collections::BTreeMap;
 
@@ -22,11 +23,14 @@ use super::register::INITIAL_SYMBOL;
 use super::search::{Frontier, Outcome};
 
 /// Decides linearizability like [`search`](super::search::search()), but does not return a
-/// linearization. `reuse_limit` says how often an unanswered call may take effect. The sweep gives
-/// up when its effort reaches `budget`.
+/// linearization. `reuse_limit` can relax the check, by allowing an unanswered call to take effect
+/// more than once. The sweep gives up when its effort reaches `budget`. Effort is roughly the
+/// number of configurations generated plus the number of comparisons.
 pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -> Outcome {
     let mut layers: BTreeMap<u32, Layer> = BTreeMap::new();
+    // The furthest point that the sweep has reached.
     let mut frontier = Frontier::default();
+    // A move is a step that leads to a new configuration.
     let mut moves = vec![problem.initial_move(INITIAL_SYMBOL)];
     let mut effort = 0;
     while effort < budget {

@@ -1,5 +1,5 @@
-//! A fast linearizability check for a register to which no value is written twice. In such a register, the reads
-//! determine the order of the writes, so no search is needed.
+//! A fast linearizability check for a register whose written values are all unique. In such a register, each read
+//! identifies the write that it observed, so no search is needed.
 //!
 //! A *call* is one operation on the register. In any linearization, the call that sets a value is directly followed by
 //! all reads of that value. Compare-and-set operations can link several values into a chain, and the calls on all those
@@ -44,14 +44,14 @@ pub(super) enum Reason {
     ReplacedTwice([usize; 2]),
     /// Compare-and-set calls form a cycle: each call replaces the value that the next call sets.
     Cycle,
-    /// The values show that the second call of the pair took effect first, which contradicts the real-time order.
+    /// The first call returned before the second was invoked, but their values show that the second took effect first.
     OrderInverted(Precedes),
     /// Two blocks are interleaved: each must precede the other.
     Interleaved([Precedes; 2]),
 }
 
-/// A set of calls that cannot be linearized. The other calls cannot resolve the conflict, because each value is set by
-/// at most one call.
+/// A set of calls that cannot be linearized. Each value is set by at most one call, so no call outside this set can
+/// provide another explanation for the observed values.
 #[derive(Clone, Debug)]
 pub(super) struct Conflict {
     pub reason: Reason,
@@ -70,8 +70,8 @@ pub(super) struct Violation {
     pub conflict: Conflict,
 }
 
-/// A group of calls that are contiguous in any linearization. All times in this struct are shifted by +1. This reserves
-/// time 0 for the moment at which the register gets its initial value.
+/// A group of calls that are contiguous in any linearization. The timestamps in this struct are offset by 1, which
+/// reserves time 0 for the moment at which the register gets its initial value.
 #[derive(Clone, Copy, Debug)]
 struct Block {
     /// The first value in the block's chain of values. It is either the register's initial value or the value of a
@@ -101,17 +101,16 @@ impl<'a> UniqueWrites<'a> {
         Some(UniqueWrites { calls, setters })
     }
 
-    /// Returns a linearization of the calls that took effect, or the first call that cannot be
-    /// linearized.
+    /// Returns a linearization of the calls that took effect, or the first call that cannot be linearized.
     pub fn linearize(&self) -> Result<Vec<usize>, Violation> {
         let mut conflict = match self.blocks_until(usize::MAX) {
             Ok((prefix, blocks)) => return Ok(prefix.linearization(blocks)),
             Err(conflict) => conflict,
         };
-        // Find the earliest violation. Once the conflict's last call has returned, the history is not linearizable.
-        // Usually the history is linearizable until just before that return, and that call is then the earliest
-        // violation. Otherwise the shorter history has an earlier conflict, and the loop repeats with that conflict.
-        // Each iteration also bisects the remaining time range, which bounds the number of iterations.
+        // Find the earliest violation. Cut the history just before the conflict's last call returns. Usually the part
+        // before the cut is linearizable, so that call is the earliest violation. Otherwise that part contains an
+        // earlier conflict, and the loop repeats with the earlier conflict. Each iteration also bisects the remaining
+        // time range, which bounds the number of iterations.
         let mut linearizable_until = 0;
         loop {
             let (returned, call) = conflict.last_return;
@@ -146,8 +145,8 @@ impl<'a> UniqueWrites<'a> {
     }
 }
 
-/// Finds the two most recently invoked blocks in every prefix of `blocks`. Entry `n` of the result covers
-/// `blocks[..n]`. It holds the index of the block with the latest invocation, followed by the index of the runner-up.
+/// For each `n`, finds the two blocks in `blocks[..n]` that have the greatest `latest_invocation`. Entry `n` of the
+/// result holds the indices of these two blocks, with the later block first.
 fn latest_invoked_by_prefix(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
     let invoked = |block: Option<usize>| block.map(|block| blocks[block].latest_invocation.0);
     let mut latest = vec![[None; 2]];

@@ -1,11 +1,11 @@
-//! Finds the shortest time span of a history, called a *window*, that proves a linearizability
-//! violation.
+//! Finds the shortest window that proves a linearizability violation. A *window* is a time span
+//! within the history of a register. A *call* is one operation on the register.
 //!
-//! A window proves the violation by itself if its operations cannot be linearized even under two
+//! A window proves the violation by itself if its calls cannot be linearized even under two
 //! generous assumptions. First, the register may hold any value when the window starts. Second,
 //! calls that were already in progress may take effect anywhere inside the window.
 //!
-//! Even in a long history, most anomalies have such a window with only two or three operations. An
+//! Even in a long history, a window of two or three calls is enough to prove most violations. An
 //! example is a write, followed by a read that missed it.
 
 use std::collections::BTreeSet;
@@ -15,22 +15,23 @@ use super::problem::{Call, Problem};
 use super::register::INITIAL_SYMBOL;
 use super::search::{Outcome, search};
 
-/// A value that appears in no operation. All initial values that no call in the window expects are
-/// equivalent, so the search tries only this value in their place.
+/// A value that appears in no call. The search tries every initial value that some call in the
+/// window expects. All other initial values behave alike, so this value stands in for them.
 const UNUSED_VALUE: Symbol = Symbol::MAX;
 
 /// The search budget per window, in configurations (search states). A proof that needs a larger
 /// budget would be too hard for a person to follow.
 const BUDGET: usize = 20_000;
 
-/// The maximum length of a window, in operations.
+/// The maximum length of a window, in calls.
 const MAX_LENGTH: usize = 32;
 
-/// A set of calls that cannot be linearized. Each call is an index into the history's calls.
+/// A set of calls that cannot be linearized. Each call is identified by its index in the history's
+/// list of calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Window {
-    /// The calls that were invoked and answered inside the window, in invocation order. The call
-    /// with the latest return time is the one that cannot be linearized.
+    /// The calls that were invoked and answered inside the window, in invocation order. The
+    /// violation becomes apparent when the last of these calls returns.
     pub calls: Vec<usize>,
     /// The calls that overlap the window only in part: they were invoked before its start, or were
     /// still unanswered at its end. They may take effect at any time, or never.
@@ -40,9 +41,9 @@ pub(super) struct Window {
     pub from_start: bool,
 }
 
-/// Finds the shortest window that proves the violation. `stuck` is the index of the call that
-/// cannot be linearized, and the window ends when that call returns. Returns `None` if no window of
-/// up to `MAX_LENGTH` operations is a proof.
+/// Finds the shortest window that proves the violation. `stuck` is the index of the call that the
+/// checker could not linearize. The window ends when that call returns. This function returns
+/// `None` if no window of up to `MAX_LENGTH` calls proves the violation.
 ///
 /// The result omits reads that the proof does not need. It also omits indeterminate calls whose
 /// effect no other call could observe.
@@ -59,8 +60,8 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let mut return_times: Vec<usize> = return_times.filter(|&time| time <= end).collect();
     return_times.sort();
     let mut window = (1..=return_times.len().min(MAX_LENGTH)).find_map(|length| {
-        // The window covers the last `length` returns, so it starts just after the preceding
-        // return.
+        // The window covers the last `length` return times. It starts just after the previous
+        // return time, if there is one.
         let start = return_times
             .len()
             .checked_sub(length + 1)
@@ -77,8 +78,8 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
             }
         }
     }
-    // Keep only the observable indeterminate calls. `Problem::new` drops the rest, and groups equal
-    // calls into classes.
+    // Keep an indeterminate call only if another call could observe its effect. `problem.optional`
+    // holds exactly those calls, grouped into classes of equal calls.
     let problem = window.to_problem(calls, None);
     let call_indices = [window.calls.as_slice(), &window.indeterminate].concat();
     let members = problem.optional.iter().flat_map(|class| &class.members);

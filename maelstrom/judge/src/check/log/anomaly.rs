@@ -1,8 +1,10 @@
 //! The anomalies that the checker for Kafka-style logs detects.
 //!
 //! Each key has its own log. Clients *send* messages to a log, and *poll* the log to read messages.
-//! Offsets may have gaps, so the checker numbers the observed offsets of each key consecutively. An
-//! offset's number is called its *index*.
+//! One operation can contain several sends and polls, and is then also called a transaction.
+//!
+//! Offsets may have gaps, so the checker also gives each offset an *index*: its position in the
+//! sorted list of the log's observed offsets.
 
 use std::collections::BTreeMap;
 
@@ -22,8 +24,8 @@ pub enum ErrorType {
     /// Like `G1c`, but the cycle includes real-time edges. For example, a message was polled before
     /// its `send` operation began.
     G1cRealtime,
-    /// The dependency graph contains a cycle of the kind [`ErrorType::G1c`]. This violates PL-2,
-    /// Adya's name for read committed.
+    /// A strongly connected component of the dependency graph contains an [`ErrorType::G1c`] cycle.
+    /// Such a cycle violates PL-2, which is Adya's name for read committed.
     Pl2CycleExists,
     /// The same message appears at several offsets in one log.
     Duplicate,
@@ -31,10 +33,10 @@ pub enum ErrorType {
     EmptyTransactionGraph,
     /// An offset holds several messages.
     InconsistentOffsets,
-    /// Within one operation, a poll goes backward or repeats a message. In this and the following
-    /// names, `Int` is short for "internal".
+    /// Within one operation, a poll goes backward or repeats a message. The prefix `Int` is short
+    /// for "internal".
     IntNonmonotonicPoll,
-    /// Within one operation, a later message is sent to an earlier position in the log.
+    /// One operation sent two messages, and the later message has an earlier position in the log.
     IntNonmonotonicSend,
     /// Within one operation, a poll skips messages.
     IntPollSkip,
@@ -42,8 +44,7 @@ pub enum ErrorType {
     IntSendSkip,
     /// A committed message was never polled, but a later message in the same log was polled.
     LostWrite,
-    /// A process polled twice, and the second poll started at or before the last message of the
-    /// first poll.
+    /// A process polled twice, and the second poll went backward in the log or repeated a message.
     NonmonotonicPoll,
     /// A process sent two messages, and the later message has an earlier position in the log.
     NonmonotonicSend,
@@ -51,7 +52,8 @@ pub enum ErrorType {
     PollSkip,
     /// A transaction polled a message that it had sent itself.
     PrecommittedRead,
-    /// The dependency graph contains a cycle of the kind [`ErrorType::G1cRealtime`].
+    /// A strongly connected component of the dependency graph contains an
+    /// [`ErrorType::G1cRealtime`] cycle.
     StrongPl2CycleExists,
     /// Some acknowledged messages had not been polled by any process when the run ended.
     Unseen,
@@ -159,7 +161,7 @@ pub(super) struct Violation {
 /// The details of a violation. Below, "the last operation" is the last entry of `Violation::ops`.
 #[derive(Clone, Debug)]
 pub(super) enum ViolationKind {
-    /// All of `Violation::messages` are at the same offset. `index` is the index of that offset.
+    /// All of `Violation::messages` are at the same offset. `index` identifies that offset.
     Conflict { index: usize },
     /// The message is at several offsets.
     Duplicate { offsets: Vec<i64> },

@@ -41,9 +41,8 @@ pub(super) fn build_charts(parsed: &ParsedHistory) -> Vec<Chart> {
     ]
 }
 
-/// Returns the number of unseen messages over time, with a point for each time at which the number
-/// changes. A message is *unseen* from the acknowledgment of its send until the first poll that
-/// returns it.
+/// Returns the number of unseen messages over time, with one point for each change. A message is
+/// *unseen* if its send has been acknowledged but no poll has returned it yet.
 fn unseen_counts(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
     let mut changes: BTreeMap<Duration, f64> = BTreeMap::new();
     for message in parsed.keys.iter().flat_map(|key| &key.messages) {

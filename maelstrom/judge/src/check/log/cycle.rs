@@ -1,7 +1,7 @@
 //! Detects circular information flow, that is, cycles in the dependency graph of the operations.
 //!
 //! The graph has two kinds of edges. A *write-read* edge from A to B means that B polled a message
-//! that A sent. A *real-time* edge from A to B means that A succeeded before B began.
+//! that A sent. A *real-time* edge from A to B means that A completed successfully before B began.
 
 use super::Rules;
 use super::anomaly::{Anomalies, Anomaly, ErrorType};
@@ -22,16 +22,17 @@ pub(super) struct Edge {
     pub(super) message: Option<(Key, Message)>,
 }
 
-/// Reports each cyclic strongly connected component of the dependency graph, and one short cycle
-/// within that component. The reported cycle consists only of write-read edges (`G1c`) if possible.
-/// Otherwise, the cycle includes real-time edges (`G1cRealtime`).
+/// Splits the dependency graph into strongly connected components. If a component has cycles,
+/// reports the component and one short cycle in it. Prefers a cycle that has only write-read edges
+/// (`G1c`) to a cycle that also has real-time edges (`G1cRealtime`).
 ///
-/// With `Rules::Jepsen`, it is also an error if a history has operations but the graph has no
+/// With `Rules::Jepsen`, also reports an error if the history has operations but the graph has no
 /// edges.
 pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     let ops = &parsed.ops;
     // Pass each operation's start and end to `RealTime`, as history indices.
     let real_time = RealTime::new(ops.iter().map(|op| match op.kind {
+        // Only transactions can be part of a cycle, so other operations get no real-time edges.
         _ if !op.is_transaction() => (0, None),
         Kind::Ok => (op.invocation.index, Some(op.completion.index)),
         // A failed or indeterminate operation has no outgoing real-time edges.
@@ -41,8 +42,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         let op = &ops[reader];
         for (writer, _) in polled_messages(parsed, reader) {
             // To keep the graph small, omit a write-read edge that a real-time edge already
-            // implies. The exception is a reader that also sends messages, because its edge could
-            // be part of a pure write-read cycle.
+            // implies. But keep the edge if the reader also sends messages, because the edge could
+            // then be part of a pure write-read cycle.
             if !op.sends.is_empty() || !ops[writer].precedes(op) {
                 add_edge(writer, Relation::Wr);
             }
@@ -67,7 +68,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         let cyclic_sccs = components
             .into_iter()
             .filter(|component| component.len() > 1);
-        // The error types have Jepsen's names. PL-2 is Adya's name for Read Committed.
+        // The error types are named as in Jepsen. `Pl2` refers to PL-2, Adya's name for Read
+        // Committed.
         let (cycle_error, component_error, members) = match cyclic_sccs.min_by_key(Vec::len) {
             Some(component) => {
                 let is_member = |position: &usize| component.binary_search(position).is_ok();
@@ -76,8 +78,9 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
             }
             None => {
                 real_time.for_each_edge(&scc, |first, second| search_edges.push((first, second)));
-                // If a poll completed before the send of its message began, add a real-time edge
-                // directly from the poll to the send. That edge closes the shortest possible cycle.
+                // In a faulty history, a poll can return a message before that message is sent. In
+                // that case, add a real-time edge directly from the poll to the send. Together with
+                // the write-read edge, it forms the shortest possible cycle.
                 let op = |position: usize| &ops[scc[position]];
                 let reversed_edges = write_read_edges
                     .iter()
@@ -120,8 +123,8 @@ fn polled_messages(
     with_senders.filter(move |(writer, _)| *writer != reader)
 }
 
-/// Returns the edges of the cycle that visits the operations in `walk`. The result starts with the
-/// write-read edge that closes the cycle, which leads from the end of `walk` back to its start.
+/// Returns the edges of the cycle that visits the operations in `walk`. The first edge is the
+/// write-read edge from the last operation in `walk` back to the first.
 fn cycle_edges(parsed: &ParsedHistory, walk: &[OpId]) -> Vec<Edge> {
     let mut edges: Vec<Edge> = Vec::new();
     for (&from, &to) in walk.iter().cycle().skip(walk.len() - 1).zip(walk) {

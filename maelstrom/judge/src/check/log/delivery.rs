@@ -4,11 +4,11 @@
 //!
 //! - A *phantom* is a polled message that nobody sent.
 //! - A *dirty read* is a poll that returned an uncommitted message, such as one whose send failed.
-//! - A *lost write* is a message that no poll returned, although a poll returned a later message with the same key.
+//! - A *lost write* is a message that the polls skipped: none returned it, but some poll returned a later message with
+//!   the same key.
 //! - An *unseen* message is an acknowledged message that no poll had returned by the end of the run.
 //!
-//! A message is *read* if a successful poll returned it. The *index* of an offset is its rank among
-//! all observed offsets of the same key.
+//! A message counts as *read* if a successful poll returned it.
 
 use std::collections::BTreeSet;
 
@@ -26,8 +26,8 @@ pub(super) struct Phantom<'h> {
     key: &'h Value,
     message: &'h Value,
     offset: Option<i64>,
-    /// Whether the message only looks like a phantom because the node returns `[message, offset]` instead of
-    /// `[offset, message]`.
+    /// Whether the node returns `[message, offset]` instead of `[offset, message]`. If so, the message is not a real
+    /// phantom.
     is_reversed: bool,
 }
 
@@ -84,8 +84,8 @@ pub(super) fn find_phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>
 /// Returns whether polls return `[message, offset]` instead of `[offset, message]`.
 ///
 /// A polled pair *looks reversed* if swapping its two fields makes it match an acknowledged send. The function returns
-/// true if `phantom_record` and at least 90% of all polled pairs look reversed. It does not require 100%, because sends
-/// may have timed out or the log may have other bugs.
+/// true if at least 90% of all polled pairs look reversed, and `phantom_record` is one of them. It does not require
+/// 100%, because some sends may have timed out without an acknowledgement, or the log may have other bugs.
 fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, phantom_record: &Record) -> bool {
     let pairs = |select_records: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey| {
         parsed
@@ -115,7 +115,7 @@ fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, phantom_record: &Rec
 }
 
 /// Finds a key that appears in poll results, but always with an empty list of messages. Jepsen's checker crashes on
-/// such a key: it looks up the key's last read message, and uses -1 as the index because there is none.
+/// such a key, because it tries to look up the last message that was read and ends up with the array index -1.
 pub(super) fn find_never_read_key(parsed: &ParsedHistory) -> Option<Uncheckable> {
     parsed.keys.iter().enumerate().find_map(|(key, info)| {
         let poll = info.first_poll?;
@@ -167,11 +167,12 @@ fn find_own_message(op: &LogOp) -> Option<(Key, Message)> {
 
 /// Finds lost writes: messages that were never read, although a later message with the same key was read.
 ///
-/// Every message up to `max_read_index`, the highest index that was read, must have been read too.
+/// A message's *index* is the rank of its offset among all observed offsets of the key. `max_read_index` is the highest
+/// index of any message that was read. Every message up to that index should have been read too.
 ///
-/// A duplicated message has several indexes. Two rules keep a duplicate from making messages look lost. If the
-/// duplicated message was read, only its first index counts toward `max_read_index`. If it was never read, it is lost
-/// only if all of its indexes are at most `max_read_index`.
+/// A duplicated message has several indexes, which could cause false alarms. If such a message was read, only its first
+/// index counts toward `max_read_index`. If it was never read, it counts as lost only if all of its indexes are at most
+/// `max_read_index`.
 pub(super) fn find_lost_writes(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],

@@ -1,13 +1,14 @@
 //! Reproduces the iteration order of Clojure's hash maps and hash sets.
 //!
 //! Jepsen is written in Clojure, and two of its results depend on this order. If two messages were
-//! seen at the same offset of a log, Jepsen uses the message that comes first in this order. If
-//! several keys have the same consumer lag, Jepsen likewise reports the first key. Our checker for
-//! Kafka-style logs must use the same order to match Jepsen's results.
+//! seen at the same offset of a log, Jepsen assigns the offset to whichever message comes first in
+//! this order. Jepsen also uses the order to break ties between keys that have the same consumer
+//! lag. Our checker for Kafka-style logs must use the same order to match Jepsen's results.
 //!
-//! Clojure stores its hash maps and hash sets as hash array mapped tries. It therefore orders
-//! values by comparing their hashes five bits at a time, starting with the lowest bits. The hash
-//! function is 32-bit Murmur3 with seed 0.
+//! Clojure stores its hash maps and hash sets as prefix trees. Each level of the tree branches on
+//! five bits of a value's hash, starting with the lowest bits. Iteration therefore orders values by
+//! the lowest five bits, then by the next five, and so on. The hash function is 32-bit Murmur3 with
+//! seed 0.
 
 use crate::edn::Value;
 
@@ -89,6 +90,7 @@ mod tests {
 
     #[test]
     fn string_order_matches_recorded_history() {
+        // This is the order in which a recorded history lists the map keys "1" to "20".
         let recorded_order = "9 3 4 8 14 20 19 17 15 7 5 18 12 13 6 1 11 2 16 10";
         let keys = (1..=20).map(|n| Value::from(n.to_string())).collect();
         assert_eq!(

@@ -1,9 +1,9 @@
-//! Measures *real-time lag* in a Kafka-style log. The lag is a lower bound on how long a polling
-//! process has been behind the end of the log.
+//! Measures *real-time lag* in a Kafka-style system, where each key has its own log. The lag is a
+//! lower bound on how long a polling process has been behind the end of a log.
 //!
-//! Suppose that a process has seen a log up to some offset, and that a higher offset is first
-//! observed at time `t`. If the process then starts a poll that still returns no higher offset, the
-//! lag of that poll is its start time minus `t`.
+//! For example, suppose that a process has seen a log up to offset 5, and that some client first
+//! observes offset 6 at time `t`. If a later poll by the process still returns nothing beyond
+//! offset 5, the lag of that poll is its start time minus `t`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,8 +30,8 @@ pub struct RealtimeLag {
 /// The lags of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lags {
-    /// The successful poll with the greatest lag. The first poll wins a tie. This is `None` if no
-    /// process ever polled a key.
+    /// The successful poll with the greatest lag. If several polls tie, this is the first of them.
+    /// This is `None` if no process ever polled a key.
     pub worst: Option<RealtimeLag>,
     /// A pair `(start time, lag)` for each successful poll, sorted by start time. If a poll covers
     /// several keys, its lag is the maximum over these keys.
@@ -93,8 +93,8 @@ pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
     ])
 }
 
-/// The growth of a log: each new highest offset, with the time at which it was first observed. Both
-/// the offsets and the times are in ascending order.
+/// The growth of a log, as pairs `(offset, time)`. Each pair records when the highest observed
+/// offset rose to `offset`. Both the offsets and the times are in ascending order.
 #[derive(Clone, Default)]
 struct LogGrowth(Vec<(i64, Duration)>);
 
@@ -135,9 +135,9 @@ fn max_offset(records: &[Record]) -> Option<i64> {
 /// the process has seen in a log, or -1 if it has seen none.
 #[derive(Default)]
 struct Positions {
-    /// The position for each key. The order matters, because the first key is reported if several
-    /// keys tie for the worst lag. Maelstrom keeps the positions in a Clojure map, so this list
-    /// reproduces the iteration order of such a map.
+    /// The position for each key. If several keys tie for the worst lag, the first one is reported.
+    /// To report the same key as Maelstrom, this list mimics the iteration order of Maelstrom's
+    /// Clojure map.
     entries: Vec<(Key, i64)>,
     /// The index of each key in `entries`.
     index_by_key: BTreeMap<Key, usize>,
@@ -158,7 +158,7 @@ impl Positions {
         self.reorder(parsed);
     }
 
-    /// Advances the position of every polled key, even if the key is not assigned.
+    /// Advances the position of every polled key, even if no `assign` operation listed the key.
     fn advance(&mut self, polls: &RecordsByKey, parsed: &ParsedHistory) {
         let previous_len = self.entries.len();
         for (key, records) in polls {

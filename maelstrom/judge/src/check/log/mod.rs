@@ -7,16 +7,18 @@
 //!
 //! - A message must have only one offset, and an offset must have only one message.
 //! - A message must not be lost. It is lost if consumers moved past it without seeing it.
-//! - A process must not move backward or skip messages.
-//! - A poll must not return a message that has not been sent yet, or whose send failed.
+//! - A client must not move backward in a log or skip messages.
+//! - A poll must not return a message whose send failed or has not started yet.
 //! - Every acknowledged message must be polled by the end of the run.
 //! - At the end of the run, a client that rereads a log from the start must receive the whole log.
 //!
-//! The error types, their counts, the verdict and the treatment of undecidable cases match
-//! `jepsen.tests.kafka`, which Maelstrom uses. The exception is [`ErrorType::Unreached`], which
-//! reports violations of the last rule. Jepsen has no such error type. Unlike Jepsen, this checker
-//! can handle arbitrarily large gaps between offsets, because its running time and memory use do
-//! not depend on how large the offsets are.
+//! This checker matches `jepsen.tests.kafka`, which Maelstrom uses. It reports the same error
+//! types, counts and verdicts, including the verdict `unknown`. The exception is
+//! [`ErrorType::Unreached`], which Jepsen lacks. That error type reports violations of the last
+//! rule above.
+//!
+//! Unlike Jepsen, this checker can handle arbitrarily large gaps between offsets, because its
+//! running time and memory use do not depend on how large the offsets are.
 
 mod anomaly;
 mod charts;
@@ -63,8 +65,8 @@ pub struct LogAnalysis {
     counterexample: Option<Counterexample>,
 }
 
-/// The evidence for the most important finding: the affected messages, and the operations that
-/// involve them.
+/// The evidence for the most important *finding* (reported anomaly). It consists of the affected
+/// messages and the operations that involve them.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Counterexample {
@@ -85,18 +87,18 @@ impl LogAnalysis {
     }
 
     /// Returns the number of errors of each type. For [`ErrorType::Unseen`], this is the number of
-    /// unseen messages. The map is empty if the history could not be checked.
+    /// messages that were never polled. The map is empty if the history could not be checked.
     pub fn errors(&self) -> &BTreeMap<ErrorType, usize> {
         &self.errors
     }
 
-    /// Returns the poll with the greatest lag, or `None` if no process ever polled a key. The *lag*
-    /// of a poll is how far it was behind the end of the log, measured in time.
+    /// Returns the poll with the greatest lag, or `None` if no client ever polled a key. A poll's
+    /// *lag* is how long the client had been behind the end of the log when the poll started.
     pub fn worst_lag(&self) -> Option<&RealtimeLag> {
         self.worst_lag.as_ref()
     }
 
-    /// Returns only the duration of the greatest lag, or zero if there were no polls.
+    /// Returns the greatest lag of any poll, or zero if there were no polls.
     pub fn worst_realtime_lag(&self) -> Duration {
         self.worst_lag().map_or(Duration::ZERO, |worst| worst.lag)
     }
@@ -112,7 +114,8 @@ impl Analysis for LogAnalysis {
         // A *phantom* is a message that was polled but never sent. It is the only anomaly without
         // an `ErrorType`, so an invalid verdict without errors implies a phantom.
         let has_phantom = self.verdict == Verdict::Invalid && self.errors.is_empty();
-        // A transient error proves nothing, because later operations could have resolved it.
+        // Some errors are transient, which means that a longer run might have resolved them. Such
+        // errors prove nothing.
         has_phantom || errors.any(|error| error.invalidates() && !error.may_be_transient())
     }
 
@@ -169,18 +172,20 @@ impl Uncheckable {
 /// - A poll returned an empty list for a key, and no poll ever returned a message for that key.
 ///   Maelstrom's checker crashes on such a history (see [`VALID_IN_EDDY`]).
 /// - Clients sent the same message twice, and the history shows an anomaly that the repeated send
-///   could explain. Such an anomaly is either a duplicate, or a polled message whose send failed.
+///   could explain. There are two such anomalies: a message appears at two offsets, or a message
+///   was polled although its send failed.
 pub fn check(history: &History) -> LogAnalysis {
     check_with_rules(history, Rules::Jepsen)
 }
 
-/// How to treat the cases in which Jepsen's checker deviates from its own anomaly definitions.
+/// Selects what to do where Jepsen's checker deviates from Jepsen's own definitions of the
+/// anomalies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Rules {
-    /// Follow Jepsen, so that a node gets the same verdict as in Maelstrom.
+    /// Follow Jepsen's checker, so that a history gets the same verdict as in Maelstrom.
     #[default]
     Jepsen,
-    /// Follow the anomaly definitions strictly, even where Jepsen's checker does not.
+    /// Follow the definitions strictly.
     Definition,
 }
 
@@ -300,7 +305,8 @@ fn error_names(
     Value::list(names.into_iter().map(Value::keyword))
 }
 
-/// Returns the distinct errors of the indeterminate sends and polls, in order of first appearance.
+/// Returns the distinct `error` values of the sends and polls whose outcome is unknown (`info`).
+/// The values are in order of first appearance.
 fn indeterminate_errors(history: &History) -> Value {
     let mut seen = BTreeSet::new();
     let causes = history

@@ -1,5 +1,5 @@
-//! Reconstructs each key's log from all sends and polls. Jepsen calls such a log the *version
-//! order* of the key.
+//! Reconstructs each key's log from the `send` and `poll` operations in a Kafka history. Jepsen
+//! calls such a log the *version order* of the key.
 //!
 //! The *index* of an offset is its position in the sorted list of the key's observed offsets. For
 //! example, the offsets 10, 20 and 50 have the indices 0, 1 and 2. All comparisons use indices, so
@@ -17,11 +17,11 @@ pub(super) struct VersionOrder {
     pub(super) offsets: Vec<i64>,
     /// The messages seen at each index. A correct log has exactly one per index.
     pub(super) messages_at: Vec<Vec<Message>>,
-    /// The representative of each index, which is one of the messages seen there. When the checker
-    /// compares the positions of messages, it considers only the representatives.
+    /// The *representative* of each index. If several messages were seen at an index, the checker
+    /// picks one as the representative, and ignores the others when it compares positions.
     pub(super) representative: Vec<Message>,
-    /// For each message, the last index at which it is the representative, or `None` if there is no
-    /// such index.
+    /// The inverse of `representative`: for each message, the index that it represents, if any. If a
+    /// message represents several indices, the last index is stored.
     representative_index: Vec<Option<usize>>,
     /// For each message, the first index at which it was seen.
     pub(super) first_index: Vec<Option<usize>>,
@@ -40,7 +40,8 @@ impl VersionOrder {
         Some(to as i64 - from as i64)
     }
 
-    /// Returns the indices strictly between two messages.
+    /// Returns the indices that lie after message `from` and before message `to`. The range is empty
+    /// if either message is not a representative.
     pub(super) fn indices_between(&self, from: Message, to: Message) -> std::ops::Range<usize> {
         match (
             self.representative_index[from],
@@ -57,7 +58,7 @@ impl VersionOrder {
     }
 
     /// Builds a log from observed `(offset, message)` pairs. `sort_keys` has one number per
-    /// message. A Clojure hash set would list the messages in ascending order of these numbers.
+    /// message. At each offset, the message with the lowest sort key becomes the representative.
     fn new(mut observations: Vec<(i64, Message)>, sort_keys: &[u64]) -> VersionOrder {
         observations.sort();
         observations.dedup();
@@ -75,7 +76,7 @@ impl VersionOrder {
                 order.last_index[message] = Some(index);
             }
             // Choose the same representative as Maelstrom does. Maelstrom takes the first element
-            // of a Clojure hash set.
+            // of a Clojure hash set, and `sort_keys` reproduces the iteration order of such a set.
             let representative = messages.iter().copied().min_by_key(|&m| sort_keys[m]);
             let representative =
                 representative.expect("an offset is listed because a message was seen there");

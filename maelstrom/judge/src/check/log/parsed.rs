@@ -1,9 +1,9 @@
-//! A parsed and indexed history of operations on a Kafka-style log. The operations are sends, polls
-//! and assignments. An *assignment* sets the keys that a process polls from then on.
+//! A parsed and indexed history of operations on a Kafka-style log. An operation is a send, a poll,
+//! a transaction of several sends and polls, or an assignment. An *assignment* sets the keys that a
+//! process polls from then on.
 //!
-//! Keys are interned as small integers, and so are the messages of each key. One vector access then
-//! finds a message's position, or the operation that sent or polled it. The cost does not depend on
-//! how large the offsets are.
+//! Keys are interned as small integers, and so are the messages of each key. The information about
+//! a message can therefore be found by indexing a vector, however large the offsets are.
 
 use super::Rules;
 use crate::check::interner::Interner;
@@ -20,8 +20,8 @@ pub(super) type OpId = usize;
 /// The log operations of a history, in completion order.
 #[derive(Default)]
 pub(super) struct ParsedHistory<'h> {
-    /// Whether the checks imitate Jepsen's checker, or apply the definitions of the anomalies
-    /// strictly.
+    /// Selects one of two ways to check: imitate Jepsen's checker, or follow the definitions of the
+    /// anomalies strictly.
     pub(super) rules: Rules,
     pub(super) ops: Vec<LogOp<'h>>,
     /// The keys as they appear in the history, indexed by `Key`.
@@ -67,8 +67,8 @@ pub(super) struct KeyInfo<'h> {
     /// The key's messages as they appear in the history, indexed by `Message`.
     pub(super) message_values: Interner<'h>,
     pub(super) messages: Vec<MessageInfo>,
-    /// The first successful poll whose reply includes this key, even with an empty list of
-    /// messages.
+    /// The first successful poll whose reply includes this key. The key's list of messages in that
+    /// reply may be empty.
     pub(super) first_poll: Option<OpId>,
 }
 

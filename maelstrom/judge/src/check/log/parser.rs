@@ -59,10 +59,10 @@ impl<'h> ParsedHistory<'h> {
                 let keys = keys.iter().map(|key| self.intern_key(key)).collect();
                 (Some(keys), RecordsByKey::new(), RecordsByKey::new())
             }),
-            // After these operations, a consumer may resume at any offset. Treat each of them as an
-            // `assign` with no keys, which makes the checker forget the consumer's positions. This
-            // applies only when the checker follows the anomaly definitions strictly
-            // (`Rules::Definition`) instead of imitating Jepsen.
+            // After a `subscribe` or a `crash`, a consumer may resume at any offset. Treat both
+            // like an `assign` with no keys, which makes the checker forget the consumer's
+            // positions. Only `Rules::Definition`, the strict mode, does this. The other mode
+            // imitates Jepsen's checker and ignores these operations.
             "subscribe" | "crash" if self.rules == Rules::Definition => Some((
                 Some(Box::default()),
                 RecordsByKey::new(),

@@ -1,13 +1,13 @@
-//! Checks that processes move through a log one message at a time, without going backward or
-//! skipping messages.
+//! Checks that processes move through a Kafka-style log one message at a time, without going
+//! backward or skipping messages.
 //!
 //! The check compares consecutive messages within each poll. It also compares the last message of a
-//! poll with the first message of the same process's next poll. The messages that a process sends
-//! are compared in the same two ways. A message is ignored if its place in the log is unknown.
+//! poll with the first message of the same process's next poll. Sends are checked like polls, both
+//! within and between operations. A message is ignored if its place in the log is unknown.
 //!
 //! There are two variants of the check. `Rules::Jepsen` imitates Jepsen's checker.
-//! `Rules::Definition` strictly follows the definitions of the anomalies, from which Jepsen's
-//! checker sometimes deviates.
+//! `Rules::Definition` strictly follows the definitions of the anomalies. The two differ because
+//! Jepsen's checker sometimes deviates from those definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,8 @@ use crate::history::{Kind, Process};
 struct ProgressRules {
     /// Returns the messages of an operation, grouped by key.
     messages: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey,
-    /// Returns whether an operation with the given outcome advances its process's position.
+    /// Returns whether an operation with the given outcome may advance its process's position. If
+    /// not, the operation is not compared with that position either.
     advances_position: fn(Kind) -> bool,
     /// Whether an assignment (an operation that sets the keys to poll) can reset a process's
     /// position. `Rules::Jepsen` ignores this field and always allows the reset.
@@ -88,8 +89,9 @@ pub(super) fn find_jumps(
         for (id, op) in parsed.ops.iter().enumerate() {
             let positions = processes.entry(op.completion.process).or_default();
             // After an assignment, the process keeps its positions only for the assigned keys.
-            // Under `Rules::Definition`, an assignment that seeks to the beginning clears all
-            // positions. An assignment that definitely failed has no effect.
+            // Under `Rules::Definition`, an assignment clears all positions if it rewinds the
+            // process to the beginning of the logs. An assignment that definitely failed has no
+            // effect.
             if let Some(keys) = &op.assigned_keys
                 && op.kind != Kind::Fail
                 && (progress_rules.is_reset_by_assignment || is_jepsen)
@@ -143,7 +145,8 @@ pub(super) fn find_jumps(
                 // Under `Rules::Definition`, an operation updates the position only if it succeeded
                 // and has messages. Jepsen also updates the position after an empty poll or a send
                 // with an unknown outcome. As a result, Jepsen can miss a jump across such an
-                // operation. It also reports a false anomaly if such a send takes effect late.
+                // operation. Jepsen also reports a false anomaly if a send with an unknown outcome
+                // takes effect after the process's next send.
                 if is_jepsen || (op.kind == Kind::Ok && !records.is_empty()) {
                     positions.insert(*key, last);
                 }

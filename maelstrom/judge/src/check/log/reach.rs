@@ -2,8 +2,8 @@
 //!
 //! In the final phase, every client polls each log again from the beginning. If a client's polls
 //! come back empty before it has reached the end of a log, then the client's node is missing
-//! messages. These messages are called *unreached*. The other checks do not report them as lost,
-//! because other clients did poll them.
+//! messages. These messages are called *unreached*. They do not count as lost, because other
+//! clients did receive them.
 
 use std::collections::BTreeMap;
 
@@ -29,8 +29,8 @@ struct Reader {
     last_poll: OpId,
 }
 
-/// Adds the unreached messages of each reader to `anomalies`. `orders` holds the order of the
-/// messages in each key's log.
+/// Adds the unreached messages of each reader to `anomalies`. For each key, `orders` holds the
+/// positions of the messages in that key's log.
 pub(super) fn find_unreached(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
@@ -74,8 +74,8 @@ pub(super) fn find_unreached(
 
 impl Reader {
     /// Reports this reader's unreached messages. A message is unreached if it meets three
-    /// conditions: it was acknowledged before the reader started, some client polled it, and it
-    /// lies beyond the reader's last position.
+    /// conditions: its send was acknowledged before the reader started, some client's poll returned
+    /// it, and it lies beyond the reader's last position.
     fn report_unreached(
         &self,
         parsed: &ParsedHistory,

@@ -1,8 +1,9 @@
 //! Formats the anomalies that the checker found in Kafka-style logs. There are two formats: EDN
 //! with the same fields as Jepsen's results, and plain text.
 //!
-//! An `Anomaly` is one occurrence of an error type. A `Violation` is an anomaly that concerns the
-//! log of a single key.
+//! An `ErrorType` is a kind of anomaly, such as `lost-write`, and an `Anomaly` is one occurrence of
+//! it. A `Violation` is an anomaly that concerns the log of a single key. For each error type, the
+//! EDN results show a few of the anomalies as *examples*.
 
 use std::collections::BTreeSet;
 
@@ -15,14 +16,14 @@ use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
 
-/// The maximum number of examples in the EDN results for an error type with short examples.
+/// The maximum number of examples per error type, if each example is short.
 const SHORT_EXAMPLES_MAX: usize = 32;
-/// The maximum number of examples in the EDN results for an error type with long examples. These
-/// types are cycles and *jumps*. A jump is a skip or a backward step in a log.
+/// The maximum number of examples per error type, if each example is long. Cycles and jumps have
+/// long examples. In a *jump*, a process skips messages or moves backward in a log.
 const LONG_EXAMPLES_MAX: usize = 8;
 
-/// The results show an operation in full if it polled at most this many messages. For a larger
-/// poll, they show only the messages that are involved in the anomaly, with some context.
+/// If an operation polled more than this many messages, the results do not show it in full. They
+/// show only the messages that are involved in the anomaly, with some context.
 const POLLED_MESSAGES_MAX: usize = 1000;
 /// The number of messages to show as context on each side of an involved message.
 const CONTEXT_MESSAGES: usize = 8;
@@ -30,7 +31,7 @@ const CONTEXT_MESSAGES: usize = 8;
 /// The maximum length of a list in an explanation or a counterexample.
 const LISTED_ITEMS_MAX: usize = 8;
 
-/// A summary of all errors of one type, with an explanation of the first occurrence.
+/// A summary of all anomalies of one type, with an explanation of the first one.
 pub(super) struct ErrorSummary {
     error: ErrorType,
     /// The number of errors.
@@ -65,16 +66,16 @@ impl ErrorSummary {
         format!("{} ({}): {}", self.error.name(), self.count, self.text)
     }
 
-    /// Returns whether `other` affects every key that this error type affects. Returns false if
-    /// this type is not specific to any key.
+    /// Returns whether this error type looks like a symptom of `other`. That is the case if this
+    /// type affects at least one key, and `other` affects all of those keys too.
     fn is_symptom_of(&self, other: &ErrorSummary) -> bool {
         !self.keys.is_empty() && self.keys.is_subset(&other.keys)
     }
 }
 
-/// Formats the summaries as text. The first summary is taken to be the root cause, and goes on the
-/// first line. The error types that look like its symptoms (see `is_symptom_of`) share the next
-/// line. Every other error type gets its own line.
+/// Formats the summaries as text. The first summary is assumed to describe the root cause, and goes
+/// on the first line. The error types that look like its symptoms (see `is_symptom_of`) share the
+/// next line. Every other error type gets its own line.
 pub(super) fn format_summaries(summaries: &[ErrorSummary]) -> String {
     let Some((root_cause, rest)) = summaries.split_first() else {
         return String::new();
@@ -96,7 +97,7 @@ pub(super) fn format_summaries(summaries: &[ErrorSummary]) -> String {
     lines.join("\n")
 }
 
-/// Formats the anomalies found in a history.
+/// A formatter for the anomalies of one history.
 pub(super) struct Report<'a, 'h> {
     pub(super) parsed: &'a ParsedHistory<'h>,
     /// The observed order of the messages in each log, indexed by key.
@@ -453,7 +454,7 @@ impl Report<'_, '_> {
         self.parsed.message(key, message).clone()
     }
 
-    /// Formats each message with the outcome of the operation that sent it. For example:
+    /// Lists the messages, and states the outcome of each message's send operation. For example:
     /// `7 (acknowledged in operation 12), 8 (refused in operation 14)`.
     fn format_messages_with_sends(&self, key: Key, messages: &[Message]) -> String {
         format_list(messages.iter().map(|&message| {
@@ -480,8 +481,8 @@ impl Report<'_, '_> {
         )
     }
 
-    /// Returns an operation as EDN. A very large poll is trimmed to the log of `key`, and then to
-    /// the `affected` messages and the messages around them.
+    /// Returns an operation as EDN. If the operation is a very large poll, the result keeps only
+    /// the `affected` messages of `key` and the messages around them.
     fn op_to_edn(&self, op: OpId, key: Key, affected: &[Message]) -> Value {
         let op = &self.parsed.ops[op];
         let polled_count: usize = op.polls.iter().map(|(_, records)| records.len()).sum();
@@ -507,9 +508,9 @@ impl Report<'_, '_> {
     }
 }
 
-/// Selects the examples to show. All `anomalies` must have the same error type. Depending on that
-/// type, the best examples are the largest skips, the largest backward steps, the shortest cycles,
-/// or the conflicts with the fewest messages.
+/// Selects the examples to show. All `anomalies` must have the same error type. This function
+/// prefers the largest jumps, the shortest cycles, and the smallest conflicts and duplicates. (In a
+/// *conflict*, several messages share one offset.)
 fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     let mut examples: Vec<&Anomaly> = anomalies.iter().collect();
     examples.sort_by_key(|anomaly| match anomaly {

@@ -22,19 +22,19 @@ pub enum Answer<S> {
     /// The calls are not linearizable.
     Contradiction {
         /// A counterexample, as call indices in invocation order. These calls cannot be linearized,
-        /// regardless of which other calls take effect. The list is not always minimal, because
-        /// minimization skips long lists and has a limited budget.
+        /// no matter which of the other calls take effect. The list is not always minimal:
+        /// minimization has a limited budget, and is not attempted on long lists.
         calls: Vec<usize>,
-        /// The index of the earliest-returning call that cannot be linearized. `calls` includes
-        /// this index.
+        /// The index of the call at which the search got stuck. In order of return time, this is
+        /// the first call that cannot be linearized. `calls` includes this index.
         stuck: usize,
         /// The states that the object could have been in just before the `stuck` call.
         states: Vec<S>,
     },
     /// The search was stopped before it reached a verdict.
     Stopped {
-        /// How far the search got. With the calls sorted by return time, the search had linearized
-        /// the first `placed` calls.
+        /// How far the search got: it had linearized this many calls, counted in order of return
+        /// time.
         placed: usize,
     },
 }
@@ -121,7 +121,7 @@ fn minimized_counterexample<M: Model>(
         let mut attempt_visits = 0;
         let result = search(model, &relaxed_calls, are_equal, &mut |visits| {
             attempt_visits = visits;
-            // A single attempt may use only 1/40 of the budget.
+            // Checking one subset may use at most 1/40 of the budget.
             visits < MINIMIZATION_BUDGET / 40
         });
         total_visits += attempt_visits;
@@ -130,8 +130,8 @@ fn minimized_counterexample<M: Model>(
             total_visits < MINIMIZATION_BUDGET,
         )
     };
-    // Most counterexamples involve only the calls shortly before the stuck call. So first try only
-    // the last call, then the last 2 calls, the last 4 calls, and so on.
+    // Most counterexamples involve only calls that returned shortly before the stuck call. So sort
+    // the calls by return time, and try the last call, then the last 2, the last 4, and so on.
     counterexample.sort_by_key(|&call| calls[call].returned);
     let window_lengths = (0..)
         .map(|power| 1 << power)
@@ -159,8 +159,9 @@ fn minimized_counterexample<M: Model>(
     })
 }
 
-/// Minimizes `items` by removing ever smaller chunks. The first chunks are half as long as the
-/// list. An item is never removed if `is_needed` returns true for it.
+/// Minimizes `items` by trying to remove chunks of the list. The chunk size starts at half the
+/// list's length, and is halved after each pass. An item is never removed if `is_needed` returns
+/// true for it.
 ///
 /// `try_subset` decides whether a shortened list is acceptable. It returns `None` to reject the
 /// list. To accept the list, it returns either that list or an even shorter one, and minimization

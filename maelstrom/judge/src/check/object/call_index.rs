@@ -39,8 +39,8 @@ pub(super) struct UnansweredCall {
     pub call: usize,
     /// The index of the call's group in `CallIndex::groups`.
     pub group: u32,
-    /// The call's position within its group, counting from 0. The calls of a group take effect in
-    /// this order.
+    /// The call's position within its group, counting from 0. The search linearizes the calls of a
+    /// group in this order.
     pub rank: u32,
 }
 
@@ -88,8 +88,8 @@ impl CallIndex {
         }
     }
 
-    /// Returns the number of layers. The search has linearized every answered call when it reaches
-    /// layer `layer_count()`.
+    /// Returns the number of layers. Once the search reaches layer `layer_count()`, it has
+    /// linearized every answered call.
     pub(super) fn layer_count(&self) -> u32 {
         self.answered.len() as u32
     }

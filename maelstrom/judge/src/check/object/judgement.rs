@@ -29,9 +29,9 @@ impl Judgement {
         &self.order
     }
 
-    /// Returns a counterexample: a set of calls that contradict each other. They cannot be
-    /// linearized, no matter which of the other calls take effect. Calls are numbered from 0 in
-    /// invocation order. If the verdict is not `Invalid`, the result is empty.
+    /// Returns a counterexample: a set of calls that contradict each other. These calls cannot be
+    /// linearized, regardless of what the remaining calls in the history do. Calls are numbered
+    /// from 0 in invocation order. If the verdict is not `Invalid`, the result is empty.
     pub fn contradiction(&self) -> &[usize] {
         &self.contradiction
     }

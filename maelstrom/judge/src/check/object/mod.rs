@@ -1,9 +1,9 @@
 //! Checks linearizability for any object that you can describe with a sequential model.
 //!
 //! A [`Model`] specifies an object by its initial state and a step function. The step function
-//! takes a state and an operation, which includes its result, and returns the possible next states.
-//! A test records its clients' requests and responses in a [`Recorder`]. The recorder then searches
-//! for an order of all operations that explains every response:
+//! takes a state and an operation (a request with its response), and returns the possible next
+//! states. A test records its clients' requests and responses in a [`Recorder`]. The recorder then
+//! searches for an order of all operations that explains every response:
 //!
 //! ```
 //! use std::collections::VecDeque;
@@ -119,7 +119,7 @@
 //! println!("{judgement}");
 //! ```
 //!
-//! If you recorded the operations without a `Recorder`, check them with [`judge`]. That function
+//! If you recorded the operations without a `Recorder`, pass them to the function [`judge`]. It
 //! also lets you choose when the search gives up.
 //!
 //! The `lin-kv` workload does not use this module. It uses [`linearizable`](super::linearizable),
@@ -164,9 +164,8 @@ pub trait Model {
     }
 
     /// Returns whether `unanswered`, an operation that never got a response, could have influenced
-    /// the result of `op`. The search considers only those unanswered operations that could have
-    /// influenced some result. In a queue, for example, the search can ignore an unanswered enqueue
-    /// whose item was never dequeued.
+    /// the result of `op`. The search ignores an unanswered operation that cannot have influenced
+    /// any result. An example is an unanswered enqueue whose item was never dequeued.
     fn may_explain(&self, _unanswered: &Self::Op, _op: &Self::Op) -> bool {
         true
     }
@@ -192,7 +191,7 @@ pub enum Outcome {
     /// The calls are not linearizable. The field is the index of the call at which the search got
     /// stuck: the earliest-returning call that cannot be linearized.
     Stuck(usize),
-    /// The budget ran out before the search reached a verdict.
+    /// The search reached its limit on visited states before it found a verdict.
     Undecided,
 }
 
@@ -205,8 +204,8 @@ pub enum Outcome {
 /// interchangeable.
 pub fn linearize<M: Model>(model: &M, calls: &[Call<M::Op>], budget: usize) -> Outcome {
     let calls: Vec<Call<&M::Op>> = calls.iter().map(Call::as_ref).collect();
-    // `M::Op` need not implement `PartialEq`, so the first closure treats all operations as
-    // different.
+    // The third argument tests two operations for equality. It always returns `false` here, because
+    // `M::Op` is not required to implement `PartialEq`.
     match search(model, &calls, &|_, _| false, &mut |visited| {
         visited < budget
     }) {

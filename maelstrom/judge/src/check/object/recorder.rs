@@ -10,9 +10,9 @@ use super::judgement::Judgement;
 use super::{Call, Model};
 use crate::check::Verdict;
 
-/// The maximum number of search states that the checker visits per key. A search that reaches this
-/// limit takes several seconds and uses a few hundred megabytes, assuming that the model's state is
-/// small.
+/// The checker searches for a valid order of the calls on each object, and gives up after visiting
+/// this many search states. Reaching this limit takes several seconds. It also takes a few hundred
+/// megabytes of memory, assuming that the object's state is small.
 const MAX_SEARCH_STATES: usize = 2_000_000;
 
 /// The maximum number of object states to list when a failure is explained.
@@ -21,9 +21,9 @@ const MAX_STATES_SHOWN: usize = 3;
 /// Records a history of calls as they happen. Each call has an input `I` and an output `O`.
 ///
 /// A *process* is a client, and makes one call at a time. Every method takes `&self`, so threads,
-/// tasks or simulated clients can share one recorder. The recorder orders the events as it receives
-/// them. You should therefore call [`invoke`](Recorder::invoke) before you send a request, and
-/// [`complete`](Recorder::complete) after you receive the reply.
+/// tasks or simulated clients can share one recorder. The recorder assumes that events happen in the
+/// order in which you report them. You should therefore call [`invoke`](Recorder::invoke) before you
+/// send a request, and [`complete`](Recorder::complete) after you receive the reply.
 #[derive(Debug)]
 pub struct Recorder<I, O> {
     state: Mutex<RecorderState<I, O>>,
@@ -41,8 +41,8 @@ struct RecorderState<I, O> {
 #[derive(Clone, Debug)]
 struct RecordedCall<I, O> {
     process: u64,
-    /// The call with its input and its output (if any), or `None` if the call definitely did not
-    /// take effect.
+    /// The call, whose `op` holds the input and the optional output. This field is `None` if the
+    /// call definitely did not take effect.
     call: Option<Call<(I, Option<O>)>>,
 }
 
@@ -177,9 +177,9 @@ where
         self.check_by_key(model, |_| ())
     }
 
-    /// Checks calls on many independent objects that all follow `model`. The function `key` maps a
-    /// call's input to the key of the object that the call operates on. The check stops at the
-    /// first object that is not linearizable.
+    /// Like `check`, but for many independent objects that all follow `model`. Each object is
+    /// identified by a key. Given a call's input, the function `key` returns the key of the call's
+    /// object. The check stops at the first object that is not linearizable.
     pub fn check_by_key<M, K>(&self, model: &M, key: impl Fn(&I) -> K) -> Judgement
     where
         M: Model<Op = (I, Option<O>), State: Debug>,
@@ -213,8 +213,8 @@ where
             match answer {
                 Answer::Order(order) => {
                     // Give each call a linearization point, so that the orders of all keys can be
-                    // merged by time. A call's point is its invocation time or the point of the
-                    // previous call in `order`, whichever is later.
+                    // merged by time. Use the earliest possible point: it cannot precede the call's
+                    // invocation, or the point of the previous call in `order`.
                     let mut time = 0;
                     linearization_points.extend(order.iter().map(|position| {
                         time = time.max(key_calls[*position].invoked);
@@ -263,8 +263,9 @@ where
     }
 }
 
-/// Explains why a history is not linearizable. `stuck` is the index of the first call that cannot
-/// be linearized, and `states` holds the object's possible states just before that call.
+/// Explains why a history is not linearizable. `name` is how the text refers to the history, such as
+/// `key 3`. `stuck` is the index of the first call that cannot be linearized, and `states` holds the
+/// object's possible states just before that call.
 fn describe_counterexample<I: Debug, O: Debug>(
     name: &str,
     calls: &[RecordedCall<I, O>],

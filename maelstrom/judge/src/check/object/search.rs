@@ -6,19 +6,22 @@
 //! linearization by *placing* one call after another. A *configuration* consists of the calls
 //! placed so far and the resulting state of the object.
 //!
-//! An *answered* call got a response. The answered calls are sorted by return time, and the *layer*
-//! is the index of the first answered call that has not been placed. An *unanswered* call got no
-//! response, so it may take effect at any time after its invocation, or never.
+//! An *answered* call got a response. An *unanswered* call got no response, so it may take effect
+//! at any time after its invocation, or never.
+//!
+//! The answered calls are sorted by return time. A configuration's *layer* is the index of the
+//! first answered call that has not been placed, so a higher layer means more progress.
 //!
 //! Four rules prune the search:
 //!
 //! - A read-only operation is placed as soon as it is legal.
-//! - Equal calls are placed in order of return time, and unanswered calls come last.
-//! - Suppose that a configuration is a dead end. Any configuration that differs from it only by
-//!   having placed additional unanswered calls is then a dead end too.
-//! - Unanswered calls are tried last. The search makes several *attempts* (iterative deepening).
-//!   The first attempt places no unanswered calls, the next attempts place at most a few in a row,
-//!   and the last attempt has no limit.
+//! - Calls with equal operations are placed in order of return time. An unanswered call counts as
+//!   returning last.
+//! - If a configuration is a dead end, then so is any configuration that differs only in having
+//!   placed additional unanswered calls.
+//! - The search tries answered calls before unanswered calls, and makes several *attempts*
+//!   (iterative deepening). The first attempt places no unanswered calls. The next attempts allow
+//!   only a few unanswered calls in a row, and the last attempt has no limit.
 
 mod unanswered;
 mod used;
@@ -47,12 +50,12 @@ pub(super) enum SearchResult<S> {
 /// For each attempt, the maximum number of unanswered calls that may take effect in a row.
 const LENGTH_LIMITS: [usize; 4] = [0, 1, 3, usize::MAX];
 
-/// How many frames at the top of the search stack keep their untried moves in memory. A *move* is a
-/// successor configuration. The search rarely backtracks beyond these frames.
+/// Only this many frames at the top of the search stack keep their untried *moves* (successor
+/// configurations) in memory. The search rarely backtracks further than that.
 const RECENT_FRAMES: usize = 256;
 
-/// Searches for a linearization. Passes the number of visited configurations to `should_continue`,
-/// and stops when that callback returns `false`.
+/// Searches for a linearization. The search regularly calls `should_continue` with the number of
+/// configurations visited so far, and stops when that callback returns `false`.
 pub(super) fn search<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
@@ -115,10 +118,10 @@ struct Configuration<S> {
     /// The index of the first answered call that has not been placed.
     layer: u32,
     state: Rc<S>,
-    /// The answered calls that have already been placed although their index is greater than
-    /// `layer`, in ascending order.
+    /// The answered calls beyond `layer` that have already been placed, as indices in ascending
+    /// order.
     placed: Vec<u32>,
-    /// The unanswered calls that have taken effect.
+    /// The unanswered calls that have been placed.
     used: UsedCalls,
     /// The calls that were placed since the previous configuration, in order.
     new_calls: Vec<usize>,
@@ -127,18 +130,20 @@ struct Configuration<S> {
 /// An entry of the search stack.
 struct Frame<S> {
     config: Configuration<S>,
-    /// The successor configurations that have not been tried yet, most promising last.
+    /// The successor configurations that have not been tried yet. The last one is the most
+    /// promising.
     moves: Vec<Configuration<S>>,
     /// The number of moves that were dropped to save memory. They are recomputed if the search
     /// backtracks to this frame.
     dropped_move_count: usize,
-    /// The search for *paths* from `config`. A path is a sequence of unanswered calls. This field
-    /// is `None` until all moves that place an answered call have failed.
+    /// The state of a secondary search, which tries sequences of unanswered calls (*paths*) that
+    /// start at `config`. This field is `None` until all moves that place an answered call have
+    /// failed.
     paths: Option<Box<UnansweredPaths<S>>>,
 }
 
-/// The known dead ends. The key consists of a configuration's `layer`, `placed` and `state`. The
-/// value lists the `used` set of each dead end with that key.
+/// The known dead ends, keyed by a configuration's `layer`, `placed` and `state`. Several dead ends
+/// can share a key, so the value lists the `used` set of each one.
 type DeadEnds<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<UsedCalls>>;
 
 struct Search<'a, M: Model> {
@@ -158,9 +163,10 @@ struct Search<'a, M: Model> {
     frontier: (u32, BTreeSet<Rc<M::State>>),
     /// The number of configurations visited, including those of earlier attempts.
     visited: usize,
-    /// The total number of states that `Model::step` has returned for unanswered calls.
+    /// The number of successor states that `Model::step` has returned for unanswered calls.
     unanswered_steps: usize,
-    /// A cache of the results of unanswered calls, which lets the search skip redundant paths.
+    /// Caches the effect that each unanswered call has in most states. The search uses this cache
+    /// to skip redundant paths.
     effects: UsualEffects<M::State>,
 }
 
@@ -250,8 +256,8 @@ impl<M: Model> Search<'_, M> {
     }
 
     /// Places all pending reads that are legal in the current state, and advances the layer as far
-    /// as possible. An answered call is *pending* if real-time order allows it to be placed next.
-    /// Placing a legal read never rules out a linearization.
+    /// as possible. An answered call is *pending* if real-time order allows it to be placed next. A
+    /// read does not change the state, so placing it early never rules out a linearization.
     fn place_reads(&self, mut config: Configuration<M::State>) -> Configuration<M::State> {
         while config.layer < self.call_index.layer_count() {
             for &call in self.call_index.pending(config.layer) {
@@ -274,8 +280,8 @@ impl<M: Model> Search<'_, M> {
         config
     }
 
-    /// Returns the moves that place one answered call. The move for the earliest-returning call
-    /// comes last.
+    /// Returns the moves that place one answered call. The move for the earliest-returning call is
+    /// at the end of the list, so that it is popped first.
     fn moves(&self, config: &Configuration<M::State>) -> Vec<Configuration<M::State>> {
         let mut moves = Vec::new();
         let unplaced: Vec<u32> = self.unplaced_calls(config).collect();

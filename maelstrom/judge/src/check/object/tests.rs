@@ -1,13 +1,14 @@
-//! Tests the linearizability search on a register. A call is *unanswered* if it has no return time.
-//! An unanswered call may take effect at any time after its invocation, or never.
+//! Tests the linearizability search on a register. A *call* is an operation with an invocation time
+//! and, usually, a return time. A call without a return time is *unanswered*. It may take effect at
+//! any time after its invocation, or never.
 //!
 //! The last argument of `linearize` is the budget: the maximum number of states to visit.
 //! `Outcome::Stuck(i)` means that call `i` cannot be linearized.
 
 use super::*;
 
-/// A register. The operation `(true, v)` writes `v`, and `(false, v)` is a read that returns `v`.
-/// The initial value is 0.
+/// A register whose initial value is 0. The operation `(WRITE, v)` writes `v`, and `(READ, v)` is a
+/// read that returns `v`.
 struct Register;
 
 impl Model for Register {
@@ -95,8 +96,8 @@ fn many_unanswered_calls_stay_within_budget() {
         assert_eq!(linearize(&Register, &calls, 100_000), Outcome::Linearizable);
         // Add a stale read: it returns 5000, although the register holds 5099 by then.
         calls.push(call((false, 5000), 2000, Some(2001)));
-        // Unlike `linearize`, `judge` returns a counterexample. It searches for as long as the
-        // closure returns true.
+        // `judge` is like `linearize`, but also returns a counterexample. It searches for as long
+        // as the closure returns true.
         let answer = judge(&Register, &calls, &mut |visited| visited < 300_000);
         let Answer::Contradiction {
             calls: counterexample,
@@ -106,6 +107,8 @@ fn many_unanswered_calls_stay_within_budget() {
         else {
             panic!("expected a contradiction for a stale read: {answer:?}");
         };
+        // The stale read is the call that cannot be linearized. `states` lists the values that the
+        // register could hold at that point.
         assert_eq!((stuck, states), (calls.len() - 1, vec![5099]));
         assert!(counterexample.contains(&stuck));
     }

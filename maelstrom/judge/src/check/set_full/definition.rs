@@ -8,9 +8,12 @@ use crate::check::tests::{deterministic_config, history};
 
 /// Returns the expected outcome and latency of `element`, or `None` if no client tried to add it.
 ///
-/// The latency starts when the element becomes *known*, which is when its add is acknowledged or a
-/// read returns it. For a stable element, the latency ends at the last read that missed the
-/// element. For a lost element, it ends at the last read that contained the element.
+/// An element becomes *known* when its add is acknowledged or a read returns it. It is *stable* if
+/// all reads from some point on contain it, and *lost* if it is known but the last reads miss it.
+///
+/// The latency is the time that the element takes to reach its outcome after it becomes known. For
+/// a stable element, the latency ends at the last read that missed it. For a lost element, the
+/// latency ends at the last read that contained it.
 fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duration)> {
     let element = Value::from(element);
     let add = history
@@ -81,8 +84,8 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
 /// returns a random list of elements from 0 to 9. From a randomly chosen step onward, all reads are
 /// marked as final reads.
 fn histories() -> impl Strategy<Value = History> {
-    // A step consists of a process, whether a new operation is an add, an index that selects the
-    // outcome of a completion, and the values that a read returns.
+    // A step is `(process, is_add, outcome_index, read_values)`. An invocation uses `is_add`, and a
+    // completion uses the last two fields.
     let step = (
         0..5usize,
         any::<bool>(),

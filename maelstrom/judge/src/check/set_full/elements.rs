@@ -5,32 +5,34 @@ use std::cmp::Reverse;
 use crate::check::interner::Interner;
 use crate::edn::Value;
 
-/// The observations of one element. All indices are positions in the history.
+/// What the history shows about one element. The indices in this struct are positions in the
+/// history.
 #[derive(Clone, Debug)]
 pub(super) struct Element<'h> {
     pub value: &'h Value,
     /// The invocation index of the element's first add.
     add_invocation: usize,
-    /// The index of the first completion that proved that the element exists. That is either an
-    /// acknowledged add or a read that contained the element. The element is *known* from then on.
+    /// The history index at which the element became *known* to exist. An element becomes known as
+    /// soon as its add is acknowledged or a read returns it.
     pub known: Option<usize>,
     /// The invocation index of the last read that contained the element.
     pub last_present: Option<usize>,
     /// The invocation index of the last read that missed the element.
     pub last_absent: Option<usize>,
-    /// Whether a read in the *final phase* missed the element, although the element was known
-    /// before that phase began. The final phase consists of the reads at the end of the run.
+    /// Whether the element was known before the *final phase* began, but a read in that phase
+    /// missed it. The final phase consists of the reads at the end of the run.
     pub is_missed_in_final_phase: bool,
     /// The highest number of times that the element occurred in a single read.
     pub copies_max: usize,
-    /// The completion index of the most recently processed read that contained the element.
+    /// The completion index of a read. `record_read` updates this field whenever it finds the
+    /// element in another read.
     counted_read: Option<usize>,
     /// The number of times that the element occurred in `counted_read`.
     copies_in_counted_read: usize,
 }
 
 impl Element<'_> {
-    /// Records a completion that proves that the element exists.
+    /// Records that the element was known to exist at history index `completion`.
     fn mark_known(&mut self, completion: usize) {
         self.known = Some(self.known.map_or(completion, |known| known.min(completion)));
     }
@@ -81,11 +83,11 @@ impl<'h> Elements<'h> {
 
     /// Processes the reads. All adds must have been recorded first.
     ///
-    /// Reads are processed in reverse invocation order. The first read that is found to miss an
-    /// element is therefore the last such read in the history. After that, the element is no longer
-    /// looked up in further reads. So each element has at most one unsuccessful lookup, and every
-    /// successful lookup corresponds to a value in some read. The running time is thus linear in
-    /// the total length of all reads, even if many reads are much shorter than the set.
+    /// Only the latest read that misses an element matters. This method therefore goes through the
+    /// reads from latest to earliest, and stops looking for an element once a read has missed it.
+    /// So each element has at most one unsuccessful lookup, and every successful lookup corresponds
+    /// to a value in some read. The running time is thus linear in the total length of all reads,
+    /// even if many reads are much shorter than the set.
     pub fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
         let mut never_missed = ShrinkingSet::with_len(self.elements.len());
@@ -118,8 +120,8 @@ impl<'h> Elements<'h> {
                 continue;
             }
             element.mark_known(read.completion);
-            // Reads are processed from last to first, so the first read recorded here is the last
-            // read in the history.
+            // Reads are processed from latest to earliest, so keep `last_present` if it is already
+            // set.
             element.last_present.get_or_insert(read.invocation);
             if element.counted_read != Some(read.completion) {
                 element.counted_read = Some(read.completion);
@@ -137,8 +139,7 @@ impl<'h> Elements<'h> {
         if let Some(start) = final_phase_start {
             for element in &mut elements {
                 let was_known = element.known.is_some_and(|known| known < start);
-                // If any read in the final phase missed the element, then the last miss is in that
-                // phase too.
+                // Checking the last miss is enough, because no read comes after the final phase.
                 element.is_missed_in_final_phase = was_known && element.last_absent >= Some(start);
             }
         }
@@ -147,7 +148,7 @@ impl<'h> Elements<'h> {
     }
 }
 
-/// A set of indices that supports only removal, stored as a linked list in ascending order.
+/// A set of indices that supports only removal. It is stored as a linked list in ascending order.
 struct ShrinkingSet {
     /// `next[0]` is the smallest index in the set, and `next[i + 1]` is the successor of index `i`.
     next: Vec<u32>,

@@ -1,5 +1,5 @@
-//! Explains why a set history is invalid: reports which values are missing on which nodes. The
-//! report is based on each node's last read.
+//! Explains why the history of a set workload is invalid. The explanation says which values are
+//! missing on which nodes, based on each node's last read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,12 +16,12 @@ const MAX_LISTED_VALUES: usize = 10;
 /// as lost values.
 const MAX_LISTED_GROUPS: usize = 3;
 
-/// The number of node names to print before a long list is abbreviated.
+/// The number of node names that an abbreviated list shows.
 const MAX_LISTED_NAMES: usize = 3;
 
 /// Describes the lost values, with one sentence per group. Each sentence lists the values and the
-/// nodes that lack them. A further sentence is added if the last reads returned values that no
-/// client added.
+/// nodes that lack them. If the last reads returned values that no client added, one more sentence
+/// lists those values.
 ///
 /// `elements` has an entry for each value that a client tried to add, and `lost` is the subset that
 /// was lost. `node_of` maps a client process to its node, if that node is known.
@@ -38,8 +38,8 @@ pub(super) fn describe(
         let process = || format!("process {}", read.process);
         (node_of(read.process).unwrap_or_else(process), read)
     });
-    // A later read overwrites an earlier one in the map. This keeps the last read of each node, or
-    // of each process whose node is unknown.
+    // A later read overwrites an earlier one, so the map keeps the last read of each reader. A
+    // reader is a node, or a client process if the node is unknown.
     let last_reads: BTreeMap<String, &Operation> = reads_with_reader_name.collect();
     let values_by_reader = last_reads.iter().map(|(name, read)| {
         let values = read.value.as_seq().unwrap_or_default();

@@ -1,12 +1,12 @@
 //! Builds the set checker's results and explanation from the outcome of each element.
 //!
-//! An element becomes *known* when its add is acknowledged or when a read first returns it. A known
-//! element is *lost* if the last read missed it, or if any read in the run's final phase missed it.
-//! An element is *stable* if it is not lost and the last read returned it. All remaining elements
-//! count as *never read*.
+//! An element becomes *known* when its `add` operation is acknowledged or when a read first returns
+//! it. A known element is *lost* if the last read missed it, or if any read in the run's final
+//! phase missed it. An element is *stable* if it is not lost and the last read returned it. All
+//! remaining elements count as *never read*.
 //!
-//! The *stable latency* of an element is the time from when it became known until the last read
-//! that missed it. A stable element is *stale* if this latency is greater than zero.
+//! The *stable latency* of an element measures how long reads kept missing it after it became
+//! known. A stable element is *stale* if this latency is greater than zero.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -112,9 +112,9 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
 
 /// Returns an upper bound on the stable latency of each element, in ascending order.
 ///
-/// For each element, take the reads that began after the element became known, in invocation order.
-/// Skip all reads up to and including the last read that missed the element. The bound is the time
-/// from when the element became known until the next read completed.
+/// Consider the reads that began after an element became known, in invocation order. From some read
+/// onward, all of them contain the element. The bound is the time from when the element became
+/// known until that read completed.
 fn stable_latency_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Duration> {
     let reads = history.pairs().filter(|(op, _)| op.f == "read");
     let reads: Vec<(usize, Duration)> = reads
@@ -195,8 +195,7 @@ fn explain_unknown(history: &History, add_function: &str, attempt_count: usize) 
     )
 }
 
-/// For at most this many lost elements, the report shows how the element traveled through the
-/// cluster.
+/// The maximum number of lost elements whose path through the cluster appears in the report.
 const MAX_TRACED: usize = 2;
 
 impl Analysis for SetAnalysis {
@@ -244,7 +243,7 @@ impl Analysis for SetAnalysis {
                 "worst-stale",
                 Value::list(self.worst_stale.iter().map(StaleElement::to_edn)),
             ),
-            // Maelstrom always leaves the next two fields empty, so this checker does too.
+            // The next two fields are always 0 and empty, as in Maelstrom.
             ("duplicated-count", 0.into()),
             ("duplicated", Value::map([])),
         ];

@@ -1,11 +1,12 @@
 //! Tests the set checker on small histories.
 //!
-//! By default, line *n* of a history (counting from 0) happens at *n* × 10 ms. A line can override
-//! that with a `:time` in nanoseconds.
+//! Each line of a history has the form `PROCESS TYPE FUNCTION VALUE`. By default, line *n*
+//! (counting from 0) happens at *n* × 10 ms. A line can override that with a `:time` in
+//! nanoseconds.
 //!
 //! An element becomes *known* when its add is acknowledged or when a read first contains it. The
 //! element is *stable* if the last read contains it, and *lost* if it was known but the last read
-//! misses it.
+//! misses it. An element that is neither stable nor lost counts as *never read*.
 
 use super::*;
 use crate::check::tests::{history, value};
@@ -16,13 +17,14 @@ fn analyze(text: &str) -> SetAnalysis {
 }
 
 /// Returns the outcome for a history's only element, and the element's latency in milliseconds. The
-/// latency starts when the element became known. For a stable element, it ends at the last read
-/// that missed the element. For a lost element, it ends at the last read that contained the
-/// element.
+/// latency is measured from the time when the element became known. For a stable element, the
+/// latency ends at the last read that missed the element. For a lost element, it ends at the last
+/// read that contained the element.
 fn outcome_of(text: &str) -> (Outcome, Option<u128>) {
     let analysis = analyze(text);
     assert_eq!(analysis.attempt_count, 1);
     let latency = |latency: Option<Duration>| latency.map(|latency| latency.as_millis());
+    // The argument `1.0` below is a quantile. It selects the maximum latency.
     if analysis.stable_count == 1 {
         (Outcome::Stable, latency(analysis.stable_latency(1.0)))
     } else if !analysis.lost.is_empty() {
@@ -100,7 +102,8 @@ fn disappearing_element_is_lost() {
 }
 
 /// Checks a history with one add and two final reads. The first read misses the element. The
-/// parameters are the history text for the completions of the add and of the second read.
+/// arguments are inserted into the history. They determine how the add and the second read
+/// complete.
 fn check_final_reads(add_completion: &str, second_read_completion: &str) -> SetAnalysis {
     analyze(&format!(
         "0 invoke add 5
@@ -269,9 +272,9 @@ fn repeated_elements_are_reported_but_valid() {
 
 #[test]
 fn latencies_round_down_to_whole_milliseconds() {
-    // The element becomes known at 10 ms. The first read misses the element, and the latency ends 1
-    // ns after that read begins. A read at 11,999,999 ns therefore gives exactly 2 ms, and a read
-    // before 10 ms gives zero.
+    // The element becomes known at 10 ms. The first read misses the element, and the latency ends
+    // 1 ns after that read begins. If the read begins at 11,999,999 ns, the latency is therefore
+    // exactly 2 ms. If it begins before 10 ms, the latency is zero.
     for (time, latency) in [(11_999_999, 2), (11_999_998, 1), (9_000_000, 0)] {
         let text = format!(
             "{ACKED_ADD}1 invoke read nil :time {time}
@@ -292,7 +295,7 @@ fn add_function_name_is_configurable() {
                 1 invoke read nil
                 1 ok read [5]";
     let analysis = check(&history(text), "broadcast");
-    // The results always call the operation `add`, whatever its name in the history.
+    // In the results, the operation's name is always `add`, even if the history uses another name.
     assert_eq!(analysis.worst_stale[0].known.f, "add");
     assert_eq!(check(&history(text), "add").attempt_count, 0);
 }

@@ -77,8 +77,8 @@ impl RequestedModels {
         }
     }
 
-    /// Returns a note for the user if the models forbid no anomaly, because every history is then
-    /// valid.
+    /// Returns a note for the user if the models forbid no anomaly. Every history is valid under
+    /// such models.
     fn remark(&self) -> Option<String> {
         let forbids_nothing = self.forbidden.is_empty() && self.unknown_name.is_none();
         forbids_nothing.then(|| {
@@ -96,9 +96,9 @@ impl RequestedModels {
         self.forbidden.contains(&Anomaly::Cycle(stale))
     }
 
-    /// Returns the strongest kind of edge that can occur in a forbidden cycle. From weakest to
-    /// strongest, the kinds are data dependencies, process order and real-time order. The cycle
-    /// search can ignore all stronger kinds.
+    /// Returns the strongest kind of edge that the cycle search needs in order to find all
+    /// forbidden cycles. From weakest to strongest, the kinds are data dependencies, process order
+    /// and real-time order.
     fn strongest_order(&self) -> Order {
         let order = |anomaly: &Anomaly| match anomaly {
             Anomaly::Cycle(class) => class.order,
@@ -122,7 +122,7 @@ pub fn find_cycles<'h>(
     detected: &mut Anomalies,
 ) {
     let order = match requested.strongest_order() {
-        // Without invocations, the real-time order between processes is unknown.
+        // If the history records no invocations, the real-time order between processes is unknown.
         Order::Realtime if !txns.has_invocations() => Order::Process,
         order => order,
     };
@@ -134,6 +134,7 @@ pub fn find_cycles<'h>(
         Order::Process => txns.session_predecessors(),
         _ => Vec::new(),
     };
+    // For each transaction `second`, add an edge from each transaction `first` that must precede it.
     let graph = Graph::build(txns.all.len(), |second, add_edge| {
         dependencies.links_to(second, &mut |link| {
             add_edge(link.first.node(), link.relation)
@@ -172,10 +173,10 @@ pub struct TxnAnalysis {
     /// models forbid, plus `EmptyTransactionGraph` if it was detected.
     reported: BTreeSet<Anomaly>,
     /// The keys whose version order is uncertain, because reads disagree about the order or an
-    /// update was lost. A cycle through such a key might be a mere symptom of that problem, so
-    /// explanations prefer other cycles.
+    /// update was lost. A cycle through such a key might be a mere symptom of the disagreement or
+    /// the lost update, so explanations prefer other cycles.
     disputed_keys: BTreeSet<Value>,
-    /// The consistency models that the history violates.
+    /// The consistency models that the history violates, split into the weakest ones and the rest.
     boundary: Boundary,
     /// The verdict for a history in which no transaction depends on another.
     verdict_if_empty: Verdict,
@@ -252,7 +253,7 @@ impl TxnAnalysis {
         })
     }
 
-    /// Returns the edges of one cycle that shows the named anomaly, in order. This is the same
+    /// Returns an example cycle for the named anomaly, as a sequence of edges. This is the same
     /// cycle that [`findings`](Analysis::findings) describes. The result is empty if the anomaly
     /// was not found or is not a cycle.
     pub fn cycle(&self, anomaly: &str) -> &[Dependency] {
@@ -291,8 +292,8 @@ impl TxnAnalysis {
     }
 
     /// Returns the anomalies to explain. These are normally the reported anomalies. If the checker
-    /// itself failed, the list includes every detected anomaly. An anomaly comes last if all of its
-    /// examples are disputed.
+    /// itself failed, the list includes every detected anomaly. If all examples of an anomaly
+    /// involve a disputed key, that anomaly moves to the end of the list.
     fn anomalies_to_explain(&self) -> Vec<Anomaly> {
         let mut anomalies_to_explain: Vec<Anomaly> = match self.failure {
             Some(_) => self.detected.0.keys().copied().collect(),
@@ -339,8 +340,8 @@ impl TxnAnalysis {
         check::Finding::new(name, text, operations)
     }
 
-    /// Returns the consistency models that the history violates, including models that were not
-    /// requested. The weakest of them form the *boundary* between satisfied and violated models.
+    /// Returns the boundary between the consistency models that the history satisfies and those
+    /// that it violates. The `Boundary` lists all violated models, even if they were not requested.
     pub fn boundary(&self) -> &Boundary {
         &self.boundary
     }

@@ -19,14 +19,14 @@ pub enum Shape {
     G2,
 }
 
-/// The kind of edge that a cycle needs in addition to its data dependencies.
+/// The kind of ordering edge, if any, that a cycle contains in addition to its data dependencies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Order {
     /// No additional edges: the cycle consists only of data dependencies.
     Data,
-    /// Process edges: one process executed one transaction before the other.
+    /// Process edges: the same process executed two transactions, one after the other.
     Process,
-    /// Real-time edges: one transaction ended before the other began.
+    /// Real-time edges: one transaction ended before another began.
     Realtime,
 }
 
@@ -57,14 +57,14 @@ impl Class {
             })
     }
 
-    /// Returns whether this class implies `other`, that is, whether it is at least as severe. In
-    /// that case, every consistency model that forbids `other` also forbids this class. A report
-    /// that shows a cycle of this class can then omit the cycles of `other`.
+    /// Returns whether this class implies `other`, that is, whether this class is at least as
+    /// severe. If so, every consistency model that forbids `other` also forbids this class. A
+    /// report that shows a cycle of this class can then omit cycles of class `other`.
     ///
     /// The shapes form two separate chains. In the first, `G0` implies `G1c`. In the second,
-    /// `G-single` implies `G-nonadjacent`, which implies `G2`. A class also implies the classes
-    /// with the same shape and a stronger order, because adding process or real-time edges never
-    /// removes a cycle.
+    /// `G-single` implies `G-nonadjacent`, which implies `G2`. A class also implies every class
+    /// with the same shape and a stronger order. For example, `G1c` implies `G1c-realtime`, because
+    /// adding real-time edges to a graph never removes a cycle.
     pub fn implies(self, other: Class) -> bool {
         let is_in_first_chain = |shape| matches!(shape, Shape::G0 | Shape::G1c);
         self.order <= other.order
@@ -136,7 +136,7 @@ impl Anomaly {
         }
     }
 
-    /// Returns whether the anomaly casts doubt on the version order of the key that it affects.
+    /// Returns whether the anomaly makes the affected key's inferred version order unreliable.
     pub fn makes_order_uncertain(self) -> bool {
         matches!(self.flaw(), Flaw::Disordered | Flaw::Overwritten)
     }

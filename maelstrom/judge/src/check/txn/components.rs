@@ -8,16 +8,20 @@ use super::graph::{Graph, Node};
 use super::order::RealTime;
 
 /// Returns the strongly connected components that have more than one transaction. Besides the edges
-/// of `graph`, the search follows the real-time order: a committed transaction precedes every
-/// transaction that began after it ended. Each component is sorted, and the components are sorted
-/// by their first transaction.
+/// of `graph`, the search follows the real-time order: T1 precedes T2 if T1 committed before T2
+/// began.
+///
+/// Each component lists its transactions in ascending order. The components are sorted by their
+/// first transaction.
 pub fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> {
     let node_count = graph.node_count();
-    // To represent the real-time order with few edges, add extra vertices called *moments*. Each
-    // moment stands for the completion of one committed transaction. The moments' vertex numbers
-    // start at `node_count` and increase with time. Each committed transaction has an edge to its
-    // moment, and each moment has an edge to the next moment. Each transaction also has an incoming
-    // edge, which comes from the last moment before the transaction's start.
+    // To represent the real-time order with few edges, add extra nodes called *moments*. Each
+    // moment stands for the completion of one committed transaction. The moments are numbered
+    // chronologically, after all transactions.
+    //
+    // There are three kinds of extra edge. Each committed transaction points to its moment. Each
+    // moment points to the next moment. Each transaction has an incoming edge from the latest
+    // moment that precedes its start.
     let predecessor = |vertex: usize, edge_index: usize| match vertex.checked_sub(node_count) {
         Some(moment) => match edge_index {
             0 => Some(real_time.transaction_ending_at(moment)),
@@ -118,9 +122,9 @@ fn for_each_component(
 #[derive(Default)]
 pub struct Components {
     /// The component number of each node. Components are numbered in topological order, so an edge
-    /// never leads to a lower number. Apart from that constraint, the numbering follows the order
-    /// of the nodes. For example, chronologically ordered nodes give roughly chronological
-    /// components.
+    /// never leads to a lower number. Where the edges allow it, the numbering follows the order of
+    /// the nodes. For example, if the nodes are in chronological order, the components are roughly
+    /// in that order too.
     pub component_of: Vec<usize>,
     /// The nodes of each component, in ascending order.
     pub members: Vec<Vec<Node>>,

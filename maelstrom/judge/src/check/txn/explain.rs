@@ -1,8 +1,8 @@
 //! Formats transactional anomalies as text and as EDN. For a dependency cycle, the output gives the
 //! reason for each edge.
 //!
-//! A *version* of a key is identified by a value. For a register, that is the register's value. For
-//! a list, it is the last element.
+//! A *version* of a key is identified by a value. A register's version is the value in the
+//! register. A list's version is the last element of the list.
 
 use std::time::Duration;
 
@@ -44,8 +44,8 @@ pub struct Example {
     pub summary: Option<String>,
     /// The indices of the operations that prove the anomaly.
     pub operations: Vec<usize>,
-    /// The key and the versions that the anomaly involves, or `None` if it does not concern a
-    /// single key.
+    /// The key and the versions that the anomaly involves, or `None` if the anomaly is not about
+    /// one particular key.
     pub subject: Option<(Value, Vec<Value>)>,
     /// The edges of the dependency cycle, in order. The list is empty if the anomaly is not a
     /// cycle.
@@ -102,8 +102,8 @@ impl Example {
         }
     }
 
-    /// Adds an operation to the list of operations that prove the anomaly. For an anomalous read,
-    /// for example, the caller may add the writer of the value.
+    /// Adds an operation to the list of operations that prove the anomaly. For example, the
+    /// evidence for an anomalous read may include the operation that wrote the value.
     pub fn with_evidence(mut self, operation: usize) -> Example {
         self.operations.insert(0, operation);
         self
@@ -129,16 +129,17 @@ pub struct Dependency {
     /// The next version of the key, which the second transaction wrote. It is `None` if that
     /// transaction only read the key.
     pub next: Option<Value>,
-    /// The two micro-operations (steps) that cause the dependency. The pair holds a position within
-    /// the first transaction and a position within the second. It is `None` for process and
-    /// real-time order.
+    /// The positions of the two micro-operations (steps) that cause the dependency: one in the
+    /// first transaction, and one in the second. This field is `None` for process and real-time
+    /// order.
     pub steps: Option<(usize, usize)>,
     /// A human-readable reason for the dependency. It refers to the transactions of the cycle as
     /// `T1`, `T2` and so on.
     pub reason: String,
 }
 
-/// Explains dependency cycles. For each edge, it looks up the operations that cause the edge.
+/// Explains dependency cycles. For each edge, the explainer finds the operations that caused the
+/// dependency.
 pub struct Explainer<'a, 'h> {
     /// The transactions.
     pub txns: &'a Transactions<'h>,
@@ -262,7 +263,8 @@ impl<'h> Explainer<'_, 'h> {
     /// `T1`.
     fn format_reason(&self, a: &str, b: &str, link: &Link<'h>) -> String {
         let key = self.txns.keys[link.key as usize];
-        // `next` is missing only for `wr` dependencies, and the text for those does not use it.
+        // `link.next` is `None` only for a `wr` dependency, whose text does not mention the next
+        // version.
         let [version, next] = [link.version, link.next].map(|value| value.unwrap_or(&Value::Nil));
         match (self.data_type, link.relation) {
             (DataType::List, Relation::Ww) => {

@@ -1,18 +1,18 @@
 //! The dependency graph. Its nodes are transactions, and each edge (a *link*) means that one
 //! transaction (the *first*) must precede another (the *second*).
 //!
-//! The checkers for list-append and register transactions infer the dependencies, and
+//! The list-append checker and the register checker infer the dependencies, and
 //! [yield](Dependencies) each one as a `Link`. A `Link` includes the evidence for the dependency:
 //! the key, the versions and the micro-operations. The search for cycles needs only the kind of
-//! dependency (the *relation*), so the [`Graph`] stores a smaller `PackedLink` instead. The
-//! evidence is recomputed for the few links of a reported cycle.
+//! dependency (the *relation*), so the [`Graph`] stores a smaller `PackedLink` instead. When a
+//! cycle is reported, the evidence for its few links is recomputed.
 //!
 //! The [real-time order](super::order) is not stored in the graph, because that order would need
 //! too many links.
 //!
 //! Two transactions are often related in several ways. For example, T2 may overwrite a value that
-//! T1 read, and may also begin after T1 ended. Each relation can be part of different cycles, so
-//! the graph keeps all of them.
+//! T1 read, and may also begin after T1 ended. The graph keeps every relation between two
+//! transactions, because each relation can be part of a different cycle.
 
 use super::transaction::Key;
 use crate::edn::Value;
@@ -130,9 +130,9 @@ impl Access {
 pub struct Link<'h> {
     /// The kind of dependency.
     pub relation: Relation,
-    /// The step with which the first transaction accessed the key.
+    /// The first transaction's access to the key.
     pub first: Access,
-    /// The step with which the second transaction accessed the key.
+    /// The second transaction's access to the key.
     pub second: Access,
     /// The key.
     pub key: Key,
@@ -145,8 +145,8 @@ pub struct Link<'h> {
 
 /// A source of links.
 pub trait Dependencies<'h> {
-    /// Calls `yield_link` for every incoming link of the transaction `second`. This may include
-    /// links from the transaction to itself.
+    /// Calls `yield_link` for every incoming link of the transaction `second`. The links may
+    /// include self-loops.
     fn links_to(&self, second: Node, yield_link: &mut dyn FnMut(Link<'h>));
 }
 
@@ -181,9 +181,9 @@ pub struct Graph {
 }
 
 impl Graph {
-    /// Builds a graph of `node_count` transactions. `links_to` receives a transaction and a
-    /// callback. For each incoming link of that transaction, it must pass the link's source and
-    /// relation to the callback.
+    /// Builds a graph of `node_count` transactions. Calls `links_to(transaction, add_link)` once
+    /// per transaction. That function must call `add_link(source, relation)` for each incoming link
+    /// of the transaction.
     pub fn build(
         node_count: usize,
         mut links_to: impl FnMut(Node, &mut dyn FnMut(Node, Relation)),

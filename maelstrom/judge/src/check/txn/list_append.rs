@@ -1,9 +1,9 @@
 //! Checks transactions that append unique elements to lists and read entire lists.
 //!
-//! Lists are ideal for a checker, because each read reveals the order in which its elements were
-//! appended. The longest read of a key therefore determines the key's *version order*: the sequence
-//! of states that the list went through. The write-write, write-read and read-write dependencies
-//! between transactions all follow from this order.
+//! Lists are ideal for a checker, because a list shows the order in which its elements were
+//! appended. For each key, the longest list that any read returned therefore determines the
+//! *version order*: the sequence of states that the list went through. The write-write, write-read
+//! and read-write dependencies between transactions all follow from this order.
 
 mod reads;
 #[cfg(test)]
@@ -81,7 +81,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
         if txn.is_failed() {
             return;
         }
-        // An append depends on the previous append, and on every read that returned the version
+        // An append depends on the previous append, and on every read that saw the list as it was
         // just before this append.
         for (micro_op_index, append) in txn.writes() {
             let (second, list) = (
@@ -108,7 +108,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
             list.readers_at(length_before)
                 .for_each(|reader| add_link(Relation::Rw, reader));
         }
-        // A read depends on the append of its last element.
+        // A read depends on the append that added the last element of the returned list.
         for (micro_op_index, read) in txn.reads().filter(|_| txn.is_ok()) {
             let second = Access::new(node, micro_op_index);
             if let Some(last) = as_list(read.value).and_then(<[_]>::last)

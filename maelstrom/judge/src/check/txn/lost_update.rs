@@ -1,5 +1,6 @@
-//! Finds lost updates. A lost update occurs when several transactions read the same version (value)
-//! of a key, and each of them then writes that key.
+//! Finds lost updates. A lost update occurs when several transactions read the same version of a
+//! key, and each of them then writes that key. A *version* is one of the values that the key holds
+//! over time.
 
 use super::analysis::Anomalies;
 use super::anomaly::Anomaly;
@@ -24,13 +25,14 @@ struct Update<'h> {
 
 /// Finds the versions that more than one transaction read and then overwrote.
 ///
-/// For each transaction and key, this function considers only the first read. That read counts if
-/// the transaction later wrote the key.
+/// If a transaction reads a key several times, only its first read is considered. That read counts
+/// only if the transaction later wrote the key.
 pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
     let mut updates: Vec<Update<'_>> = Vec::new();
     // For each key, `first_reads` holds `(reader, version)`. `reader` is the latest transaction
-    // that read the key, and `version` is the result of its first read. `version` becomes `None`
-    // when `reader` writes the key, so that a second write is not counted as another update.
+    // that read the key, and `version` is what `reader` saw in its first read of the key. `version`
+    // becomes `None` when `reader` writes the key, so that a second write is not counted as another
+    // update.
     let mut first_reads: Vec<Option<(Node, Option<&Value>)>> = vec![None; txns.keys.len()];
     for (node, txn) in txns.committed() {
         for micro_op in &txn.micro_ops {

@@ -18,12 +18,12 @@
 //! - Module `model` defines the anomalies that each consistency model forbids, and module
 //!   `analysis` derives the verdict.
 //!
-//! These checkers agree with Elle, which Maelstrom uses, on consistency models, verdicts and
-//! anomalies. They differ only in how they classify cycles. Elle searches each component for at
-//! most one second. If two transactions have several kinds of dependency, Elle labels their edge
-//! with only one kind. The search here has no time limit and considers all kinds, so it may report
-//! a more severe class. It also classifies every cycle, whereas Elle sometimes reports only that a
-//! cycle exists.
+//! Maelstrom uses Elle. These checkers support the same consistency models as Elle, and find the
+//! same verdicts and anomalies. The only difference is in how cycles are classified. Elle searches
+//! each component for at most one second. If two transactions have several kinds of dependency,
+//! Elle labels their edge with only one kind. The search here has no time limit and considers all
+//! kinds, so it may report a more severe class. It also classifies every cycle, whereas Elle
+//! sometimes reports only that a cycle exists.
 
 mod analysis;
 pub(crate) mod anomaly;

@@ -1,9 +1,9 @@
-//! The table of consistency models. Each row lists a model's forbidden anomalies and the weaker
-//! models that it implies.
+//! The table of consistency models. Each row lists the anomalies that a model forbids, and the
+//! weaker models that it implies.
 //!
 //! A model forbids the anomalies in its own row, plus everything that those weaker models forbid.
-//! The table answers two questions: whether the models that the user selected forbid an anomaly,
-//! and which models a run violates.
+//! The checker uses the table to decide whether an anomaly is forbidden under the user's chosen
+//! models, and to list the models that a run violates.
 //!
 //! The models come from Adya's thesis ("Weak Consistency", 1999) and from Cerone, Bernardi and
 //! Gotsman ("A Framework for Transactional Consistency Models with Atomic Visibility", 2015). The
@@ -52,10 +52,10 @@ const fn cycle(shape: Shape, order: Order) -> Anomaly {
 /// All models. Each model comes after the weaker models that it implies. A row has the name, the
 /// aliases, the implied models and the forbidden anomalies.
 ///
-/// The last group of rows starts at `view-serializable`. Users may select these models, but this
-/// checker cannot detect violations of them, so their rows list no anomalies. Some of these models
-/// apply only to single operations. The others rely on orders that cannot be inferred from the
-/// dependencies between transactions.
+/// The rows from `view-serializable` onward list no anomalies. Users may select these models, but
+/// this checker cannot detect violations of them. Some of these models apply to single operations
+/// rather than to transactions. The rest are defined by orderings that the checker cannot infer
+/// from the dependencies between transactions.
 #[rustfmt::skip]
 static MODELS: &[Model] = &[
     model("read-uncommitted", &["PL-1"], &[],

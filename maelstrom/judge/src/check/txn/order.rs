@@ -1,7 +1,8 @@
 //! The real-time order of transactions. Transaction A *precedes* transaction B if A ended before B
 //! began.
 //!
-//! Transactions are the nodes of the dependency graph, so a `Node` is the index of a transaction.
+//! The checker builds a dependency graph whose nodes are transactions. A `Node` is therefore the
+//! index of a transaction.
 
 use super::graph::Node;
 
@@ -20,7 +21,8 @@ pub struct RealTime {
 
 impl RealTime {
     /// Builds the order from one `(start, end)` pair per transaction. `end` is `Some` only for a
-    /// transaction that is known to have committed. The end times must be in ascending order.
+    /// transaction that is known to have committed. The committed transactions must appear in order
+    /// of their end times.
     pub fn new(spans: impl Iterator<Item = (usize, Option<usize>)> + Clone) -> RealTime {
         let completed = spans.clone().zip(0..);
         let completed = completed.filter_map(|((_, end), node)| Some((end?, node)));
@@ -40,10 +42,10 @@ impl RealTime {
 
     /// Returns the number of moments.
     ///
-    /// A *moment* is an auxiliary node in the dependency graph that represents the end of one
-    /// transaction. Each moment has two incoming edges: one from that transaction, and one from the
-    /// previous moment. Each transaction has an incoming edge from the last moment before its
-    /// start. These edges form a path to the transaction from each of its predecessors.
+    /// A *moment* is an auxiliary node in the dependency graph. It represents the end of one
+    /// committed transaction, and has an edge from that transaction. Each moment has an edge to the
+    /// next moment, and to every transaction that starts between the two. The graph therefore has a
+    /// path from A to B whenever A precedes B.
     pub fn moment_count(&self) -> usize {
         self.completed.len()
     }
@@ -60,7 +62,7 @@ impl RealTime {
     }
 
     /// Calls `yield_pair(i, j)` whenever `nodes[i]` directly precedes `nodes[j]` in real time.
-    /// Pairs that follow by transitivity are omitted.
+    /// Omits pairs that are implied by transitivity.
     pub fn for_each_edge(&self, nodes: &[Node], yield_pair: impl FnMut(usize, usize)) {
         if !self.completed.is_empty() {
             let completion_rank = |node: Node| self.completed.binary_search(&(node as u32)).ok();
@@ -79,10 +81,10 @@ impl RealTime {
 /// Calls `yield_pair(i, j)` whenever `spans[i]` directly precedes `spans[j]`. A *span* is a start
 /// time and an optional end time. A span without an end never precedes another span.
 ///
-/// Pairs that follow by transitivity are omitted. To find the direct pairs, the function visits the
-/// start and end times in order. It maintains a *frontier*: the ended spans that do not precede any
-/// other ended span. When a span starts, its direct predecessors are the spans in the frontier.
-/// When the span ends, it replaces those predecessors in the frontier.
+/// A span *directly* precedes another if no third span fits between them. The function visits the
+/// start and end times in order, and maintains a *frontier* of finished spans. When a span starts,
+/// the spans in the frontier are its direct predecessors. When the span ends, it joins the
+/// frontier, and its predecessors are removed.
 ///
 /// The spans in the frontier all overlap in time. The number of direct predecessors is therefore at
 /// most the number of concurrent clients.

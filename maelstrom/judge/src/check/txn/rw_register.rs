@@ -1,10 +1,12 @@
 //! Checks histories of transactions over read-write registers. Every write to a register must use a unique value.
 //!
 //! Each value of a register is a *version*, and the *version order* is the order in which the versions were written. A
-//! write erases the previous version, so the checker can infer only part of that order, from two rules. First, the
-//! initial version precedes all others. Second, if a transaction reads version `a` of a register and then writes
-//! version `b`, then `a` precedes `b`. A write-write dependency is visible only if the later writer read the register
-//! first. A history of registers therefore reveals less than a history of [lists](super::list_append).
+//! write erases the previous version, so the checker can infer only part of that order. The checker uses two rules.
+//! First, the initial version precedes all others. Second, if a transaction reads version `a` of a register and then
+//! writes version `b`, then `a` precedes `b`.
+//!
+//! A write-write dependency is thus visible only if the later writer read the register before writing it. For that
+//! reason, a history of registers reveals less than a history of [lists](super::list_append).
 
 mod reads;
 mod recency;
@@ -25,15 +27,15 @@ use versions::{Versions, external_reads, external_writes};
 /// Checks the `txn` operations of a history against consistency models. The model names are the
 /// same as for Maelstrom's `--consistency-models` option.
 ///
-/// The verdict is unknown in three cases: a model name is not recognized, a read returned a value that several
-/// transactions wrote, or there are no dependencies between transactions.
+/// The verdict is unknown if a model name is not recognized, or if a read returned a value that more than one
+/// transaction wrote. It is also unknown if there are no dependencies between transactions.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, false)
 }
 
-/// Like [`check`], but also infers the version order from the real-time order of transactions, provided that the models
-/// forbid stale reads. Maelstrom's checker never uses real time in this way, so this function can find anomalies that
-/// Maelstrom misses.
+/// Like [`check`], but if the models forbid stale reads, this function also uses the real-time order of transactions to
+/// infer the version order. Maelstrom's checker never uses real time in this way, so this function can find anomalies
+/// that Maelstrom misses.
 pub fn check_in_real_time(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, true)
 }
@@ -42,6 +44,7 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
     let requested = RequestedModels::from_names(models);
     let mut anomalies = Anomalies::default();
     let mut unwritten_value_remark = None;
+    // `"w"` is the name of the write micro-operation in a register history.
     let checker_error = match Transactions::parse(history, "w") {
         Ok(txns) => {
             let use_real_time =
@@ -70,7 +73,7 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
         .with_remark(unwritten_value_remark)
 }
 
-/// Infers the dependencies between transactions from their reads and writes and from the version order.
+/// Infers the dependencies between transactions. It uses their reads, their writes and the version order.
 struct Registers<'a, 'h> {
     txns: &'a Transactions<'h>,
     versions: &'a Versions<'h>,
@@ -82,8 +85,8 @@ impl<'h> Dependencies<'h> for Registers<'_, 'h> {
         if !txn.is_ok() {
             return;
         }
-        // An *external* read is a read of a key that the transaction has not accessed before. An external write is the
-        // transaction's last write to a key.
+        // A read is *external* if the transaction has not accessed the key before. A write is external if it is the
+        // transaction's last write to the key.
         for (micro_op_index, read) in external_reads(txn).filter(|(_, read)| !read.value.is_nil()) {
             for writer in self.versions.writers(read.key, read.value) {
                 yield_link(Link {
@@ -116,7 +119,8 @@ impl<'h> Dependencies<'h> for Registers<'_, 'h> {
                 writers.for_each(|writer| add_link(Relation::Ww, writer, Some(version)));
                 readers.for_each(|reader| add_link(Relation::Rw, reader, Some(version)));
             }
-            // Every write follows the initial version (`nil`), so it also follows every read of that version.
+            // Every write overwrites the initial version (`nil`), directly or indirectly. A read of `nil` must
+            // therefore precede this write.
             let readers = self.versions.readers(key, &Value::Nil);
             readers.for_each(|reader| add_link(Relation::Rw, reader, None));
         }

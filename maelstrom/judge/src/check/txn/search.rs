@@ -1,19 +1,20 @@
-//! Searches the dependency graph for cycles, and picks a short example of each class of anomaly.
+//! Searches the dependency graph for cycles, and picks a short example of each *class* of cycle,
+//! such as `G1c` or `G-single-realtime`.
 //!
 //! A *link* is an edge between two transactions. It has one or more *relations*: write dependency
 //! (`ww`), read dependency (`wr`), anti-dependency (`rw`), process order or real-time order.
 //!
 //! The search handles one strongly connected component at a time, and tries the most severe class
-//! first. If a cycle that was already found [implies](Class::implies) another class, that class is
-//! skipped. The algorithms below have no time limit, so they never give up on a class. Only the
-//! search for a *shorter* example has a limited budget.
+//! first. Once it has found a cycle of one class, it skips all [implied](Class::implies) classes.
+//! For example, a `G0` implies a `G1c`. There is no time limit for finding the first cycle of a
+//! class. Only the attempt to find a *shorter* example has a limited budget.
 //!
-//! If a link has several relations, the cycle is classified by the relation that gives the most
-//! severe class. A link therefore counts as an anti-dependency only if the class allows none of the
-//! link's other relations. As a result, the class of a cycle can depend on whether real-time order
-//! is allowed. For example, suppose that each of two transactions overwrites a value that the other
-//! transaction read. They form a `G2`. If one transaction ended before the other began, they also
-//! form a `G-single-realtime`.
+//! Each class allows only certain relations. If a link has several allowed relations, the search
+//! picks the one that makes the cycle most severe. An anti-dependency is always the last choice.
+//! The same links can therefore form cycles of different classes. For example, suppose that each of
+//! two transactions overwrites a value that the other transaction read. These two anti-dependencies
+//! form a `G2`. If one transaction ended before the other began, one link also has the real-time
+//! relation, so the same links form a `G-single-realtime` too.
 //!
 //! Each class is found as follows:
 //!
@@ -24,9 +25,9 @@
 //! - `G-single`: the cycle has exactly one anti-dependency. So look for a path of other links that
 //!   leads from the target of an anti-dependency back to its source.
 //! - `G-nonadjacent`: build a *product graph*, in which each node is a transaction plus one bit.
-//!   The bit records whether the last link was an anti-dependency, and if so, the next link must
-//!   not be one. The cycles of this graph are the cycles without adjacent anti-dependencies. The
-//!   search can miss such a cycle if the component also has a `G0` or `G1c`.
+//!   The bit is set if the node was reached through an anti-dependency, and such a node has no
+//!   outgoing anti-dependencies. A cycle in this graph therefore has no adjacent anti-dependencies.
+//!   The search can miss such a cycle if the component also has a `G0` or `G1c`.
 
 mod paths;
 
@@ -64,7 +65,7 @@ pub fn cycles(graph: &Graph, real_time: &RealTime) -> Vec<Cycle> {
         .collect()
 }
 
-/// Returns the relations that a cycle of `class` may use, leaving out the anti-dependency (`rw`).
+/// Returns the relations, other than anti-dependency (`rw`), that a cycle of `class` may use.
 fn non_anti_relations(class: Class) -> Relations {
     let data: &[Relation] = match class.shape {
         Shape::G0 => &[Relation::Ww],
@@ -152,8 +153,8 @@ impl<'a> Component<'a> {
             let Some(walk) = self.find_cycle(class) else {
                 continue;
             };
-            // In rare cases, the cycle's actual class differs from `class`, so compute the class
-            // from the cycle's links.
+            // In rare cases, `find_cycle` returns a cycle of a different class, so compute the
+            // actual class from the cycle's links.
             let cycle = self.classify(&walk, class.order);
             let cycle = cycle.expect("a cycle follows allowed links");
             if !cycles_found
@@ -200,8 +201,8 @@ impl<'a> Component<'a> {
         })
     }
 
-    /// Finds a short cycle of `class`, and returns its transactions. The caller must have ruled out
-    /// the classes that imply `class`.
+    /// Searches for a short cycle of `class`, and returns the cycle's transactions. The caller must
+    /// first check that the component has no cycle whose class implies `class`.
     fn find_cycle(&self, class: Class) -> Option<Vec<usize>> {
         let non_anti_relations = non_anti_relations(class);
         let is_non_anti = |link: Relations| link.intersects(non_anti_relations);

@@ -39,7 +39,7 @@ pub fn models(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
-/// Asserts that `analysis` reports exactly the given anomalies. If the list is empty, the verdict must be `valid`.
+/// Asserts that `analysis` reports exactly the given anomalies. If `anomalies` is empty, the verdict must be `valid`.
 /// Otherwise the verdict must be `invalid`, and the analysis must have an explanation.
 #[track_caller]
 pub fn assert_reports(analysis: &TxnAnalysis, anomalies: &[&str]) {

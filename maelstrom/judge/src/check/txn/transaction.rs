@@ -23,8 +23,8 @@ pub struct MicroOp<'h> {
     /// read is external if it is the transaction's first access to that key. A write is external if
     /// it is the transaction's last write to that key.
     pub is_external: bool,
-    /// The value that was read or written. For a read, it is `nil` if the transaction's outcome is
-    /// not `ok`.
+    /// The value that was read or written. If the transaction's outcome is not `ok`, its reads have
+    /// the value `nil`.
     pub value: &'h Value,
 }
 
@@ -77,7 +77,7 @@ impl<'h> Transaction<'h> {
 /// Every transaction of a history, in completion order.
 #[derive(Clone, Debug, Default)]
 pub struct Transactions<'h> {
-    /// The transactions. Their indices are the nodes of the dependency graph.
+    /// The transactions. A transaction's index in this list is its `Node` in the dependency graph.
     pub all: Vec<Transaction<'h>>,
     /// The keys as they appear in the history. A `Key` is an index into this list.
     pub keys: Vec<&'h Value>,
@@ -153,8 +153,9 @@ impl<'h> Transactions<'h> {
     /// Returns the real-time order of the transactions. Failed transactions neither precede nor
     /// follow any other transaction.
     pub fn real_time(&self) -> RealTime {
-        // Each pair holds the history indexes of a start and an end. A failed transaction gets the
-        // earliest start and no end, which makes it concurrent with all other transactions.
+        // Describe each transaction as a `(start, end)` pair of history indices. A failed
+        // transaction gets start index 0 and no end, which makes it concurrent with all other
+        // transactions.
         RealTime::new(self.all.iter().map(|txn| match txn.outcome {
             Kind::Ok => (txn.start_entry().index, Some(txn.operation.index)),
             Kind::Fail => (0, None),

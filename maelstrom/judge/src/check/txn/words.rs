@@ -2,9 +2,11 @@
 
 use crate::edn::Value;
 
-/// Formats one step of a transaction as text, such as `read key 3: 5 6`. A *step* is a
-/// micro-operation: a read, write or append, or a send or poll on a Kafka-style log. If a read
-/// returned a list, only the last `elements_max` elements are shown.
+/// Formats one step (micro-operation) of a transaction as text. For example, `[:r 3 [5 6]]` becomes
+/// `read key 3: 5 6`.
+///
+/// A step is a read, a write, an append, or a Kafka-style send or poll. If a read returned a list,
+/// only the last `elements_max` elements are shown.
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     let Some([name, key, value]) = step.as_seq() else {
         return match step.as_seq() {

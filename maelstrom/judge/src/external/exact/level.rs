@@ -1,5 +1,8 @@
-//! Defines the consistency models for transactions. Each model has two parts: a rule that says which writes a read must
-//! see, and a constraint on the commit order.
+//! Defines the consistency models for transactions.
+//!
+//! A history satisfies a model if its transactions can be arranged in a total order, the *commit order*, that the model
+//! allows. Each model has two parts: a rule that says which writes a read must see, and a constraint on the commit
+//! order.
 
 use crate::check::txn::anomaly::Order::{self, Data, Process, Realtime};
 use crate::check::txn::model;
@@ -7,56 +10,59 @@ use crate::check::txn::model;
 /// Defines which transactions a read must see. A read of a key *sees* a transaction T if the read returns T's write to
 /// that key, or a write that comes later in the commit order.
 ///
-/// Every rule except `Uncommitted` also restricts the write that a read returns. The writer must have committed, and
-/// must not have overwritten that write itself.
+/// Every rule except `Uncommitted` also forbids aborted and intermediate reads. That is, a read may return T's write
+/// only if T committed, and only if that write was T's last write to the key.
 ///
-/// Each variant lists the transactions that a read must see. The *reader* is the transaction that contains the read.
-/// The reader *reads from* T if one of its reads returns a write by T. "Earlier" refers to the commit order. A
-/// *session* is the sequence of transactions that one process executes.
+/// The variants use the following terms:
+///
+/// - The *reader* is the transaction that contains the read.
+/// - The reader *reads from* T if one of its reads returns a value that T wrote.
+/// - An *earlier* transaction precedes the reader in the commit order.
+/// - A *session* is the sequence of transactions that one process executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rule {
-    /// No transactions. A read may also return uncommitted data.
+    /// The read does not have to see any transaction. It may even return uncommitted data.
     Uncommitted,
-    /// No transactions, but a read must return committed data.
+    /// The read does not have to see any transaction, but it must return committed data.
     Committed,
-    /// If the reader goes on to write the key that it read, all earlier transactions that wrote this key.
+    /// If the reader goes on to write the same key, the read must see all earlier transactions that wrote this key.
     CursorStability,
-    /// The transactions that the reader has read from so far.
+    /// The read must see every transaction that the reader has already read from.
     MonotonicAtomicView,
-    /// The transactions that the reader depends on so far. A dependency is any chain of reads and overwrites that
-    /// starts at one of the reader's previous reads or writes.
+    /// The read must see every transaction that the reader's previous reads and writes depend on. Reading or
+    /// overwriting a value creates a dependency on its writer, and dependencies are transitive.
     MonotonicView,
-    /// Every transaction T that the reader has read from so far, and all transactions that committed before T.
+    /// If the reader has already read from T, the read must see T and all transactions that committed before T.
     MonotonicSnapshot,
-    /// Every transaction that the reader reads from.
+    /// The read must see every transaction that the reader reads from, whether before or after this read.
     ReadAtomic,
-    /// Every transaction that the reader reads from. Also every earlier transaction that wrote one of the same keys as
-    /// the reader.
+    /// Like `ReadAtomic`. In addition, if an earlier transaction T and the reader both write some key, the read must
+    /// see T.
     UpdateAtomic,
-    /// The transactions that the reader depends on through any chain of reads. If the model respects session order, the
-    /// chain may also step from a transaction to its predecessor in the same session.
+    /// The read must see every transaction that the reader depends on through a chain of reads. If the model respects
+    /// session order, each transaction also depends on its predecessor in the same session.
     Causal,
-    /// The transactions that the reader depends on through any chain of reads and overwrites.
+    /// The read must see every transaction that the reader depends on through a chain of reads and overwrites.
     ParallelSnapshot,
-    /// Every transaction T that the reader reads from, and all transactions that committed before T.
+    /// If the reader reads from T, the read must see T and all transactions that committed before T.
     Prefix,
-    /// Every transaction T that the reader reads from or overwrites, and all transactions that committed before T. If
-    /// the model respects session order or real time, T may also be any transaction that precedes the reader in that
-    /// order.
+    /// If the reader reads from T or overwrites T's write, the read must see T and all transactions that committed
+    /// before T. If the model respects session order or real-time order, the same applies to every T that precedes the
+    /// reader in that order.
     Snapshot,
-    /// All earlier transactions, if the reader also writes. A read-only reader must see only the writers that it
-    /// depends on, through any chain of dependencies.
+    /// If the reader also writes, the read must see all earlier transactions. Otherwise, the read only has to see the
+    /// writers that the reader depends on, directly or indirectly.
     UpdateSerial,
-    /// All earlier transactions.
+    /// The read must see all earlier transactions.
     Serial,
-    /// The earlier transactions of the reader's session.
+    /// The read must see the earlier transactions of the reader's session.
     ReadYourWrites,
-    /// Every transaction that the reader's session has already read from.
+    /// The read must see every transaction that the reader's session has already read from.
     MonotonicReads,
-    /// If the reader reads from T, the transactions that precede T in T's session.
+    /// If the reader reads from T, the read must see the transactions that precede T in T's session.
     MonotonicWrites,
-    /// If the reader reads a write by T, the transactions that T's session had read from before that write. The rule is
-    /// transitive: it also applies to the writes that T's session read.
+    /// Suppose that a session reads from transaction U and later writes a value. If the reader reads that value, the
+    /// read must see U. The rule applies transitively.
     WritesFollowReads,
     /// The union of `ReadYourWrites`, `MonotonicReads` and `MonotonicWrites`.
     Pram,
@@ -78,12 +84,12 @@ impl Rule {
 pub(in crate::external) struct Level {
     /// The model's name, as printed in explanations.
     pub name: &'static str,
-    /// The model to use for Elle's cycle detection, which supports only some models. It is the strongest supported
-    /// model that `self` implies, so any anomaly that Elle finds is also a violation of `self`.
+    /// The model to use for Elle's cycle detection. Elle supports only some models, so this field names the strongest
+    /// supported model that `self` implies. Any anomaly that Elle finds is therefore also a violation of `self`.
     pub implied_elle_model: &'static str,
     pub(super) rule: Rule,
-    /// The order that the commit order must respect. `Data` stands for data dependencies alone, `Process` adds session
-    /// order, and `Realtime` adds real-time order.
+    /// The constraint on the commit order. With `Data`, the commit order only has to respect data dependencies.
+    /// `Process` adds session order, and `Realtime` adds real-time order.
     pub(super) order: Order,
 }
 
@@ -150,9 +156,11 @@ impl Level {
         })
     }
 
-    /// Returns a model that is stronger than `self` but cheaper to check. The stronger model is cheaper because it
-    /// respects real time, which determines most of the commit order. Returns `None` if `self` already respects real
-    /// time, or if `self` can be checked without backtracking.
+    /// Returns a model that is stronger than `self` but cheaper to check. If a history satisfies the stronger model,
+    /// the caller can skip checking `self`. The stronger model is cheaper because it respects real time, which
+    /// determines most of the commit order.
+    ///
+    /// Returns `None` if `self` is already cheap, because it respects real time or can be checked without backtracking.
     pub fn cheaper_stronger_level(self) -> Option<Level> {
         use Rule::*;
         Level::from_name(match self.rule {
@@ -169,8 +177,7 @@ impl Level {
         self.order == Realtime
     }
 
-    /// Returns whether session order is the strongest order that the commit order must respect. The result is `false`
-    /// for a model that respects real time.
+    /// Returns whether the commit order must respect session order but may ignore real time.
     pub fn respects_only_session_order(self) -> bool {
         self.order == Process
     }

@@ -14,13 +14,13 @@ use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::{Key, MicroOp};
 use crate::edn::Value;
 
-/// Of all reads of one list, the read that returned the most elements.
+/// The longest read of one list.
 #[derive(Clone, Default)]
 struct LongestRead<'h> {
     reader: Node,
     elements: Cow<'h, [Value]>,
-    /// One pair per element: the append that wrote the element, and the number of the version that
-    /// this append belongs to. Versions are numbered from 1.
+    /// For each element, the append that wrote it and that append's version number. Versions are
+    /// numbered from 1.
     appends: Vec<(Write, u32)>,
 }
 
@@ -31,7 +31,8 @@ struct ListReadResolver<'a, 'h> {
     may_be_dirty: Vec<bool>,
 }
 
-/// Fills in `observations.reads` and `observations.versions` for a list-append history.
+/// Fills in `observations.reads` and `observations.versions` for a list-append history. `rule` says
+/// what the consistency model requires of reads, and `initial` is the initial value of every list.
 pub(super) fn resolve_reads(
     observations: &mut Observations,
     writes: &Writes<'_, '_>,
@@ -52,6 +53,8 @@ pub(super) fn resolve_reads(
             resolver.may_be_dirty[append.key as usize] = true;
         }
     }
+    // A key is *ambiguous* if the same element was appended to it twice. Reads of such a key are
+    // skipped.
     let repeated_write = writes.repeated_values().min();
     observations.ambiguity =
         repeated_write.map(|(key, element)| writes.ambiguity_message(key, element));
@@ -153,7 +156,7 @@ impl<'h> ListReadResolver<'_, 'h> {
     }
 
     /// Fills in `longest.appends` by finding the append that wrote each element. Returns the
-    /// appending transactions in list order.
+    /// transaction that created each version, oldest first.
     fn resolve_appends(
         &self,
         key: Key,
@@ -165,8 +168,8 @@ impl<'h> ListReadResolver<'_, 'h> {
             let Some(append) = writes.get(key, element) else {
                 return Err(writes.unwritten_value_anomaly(reader, key, element));
             };
-            // Reading a failed append is an aborted read (G1a). `require_installed` returns that
-            // anomaly as an error.
+            // Reading a dirty element is an aborted read (G1a). `require_installed` rejects appends
+            // by failed transactions, so here it always returns that anomaly.
             if writes.has_failed(append) {
                 writes.require_installed(reader, key, append)?;
             }
@@ -215,8 +218,8 @@ impl<'h> ListReadResolver<'_, 'h> {
             .last()
             .copied();
         if let Some((append, _)) = last_foreign_append {
-            // The append must be its transaction's last one to this key, and that transaction must
-            // not have failed.
+            // The append must be *installed*: its transaction did not fail, and appended nothing
+            // more to this key.
             self.writes.require_installed(reader, key, append)?;
         }
         Ok(last_foreign_append)

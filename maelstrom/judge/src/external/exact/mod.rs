@@ -1,12 +1,15 @@
 //! Decides whether transactions satisfy the definition of a consistency model.
 //!
 //! Elle's method (module `check::txn`) infers dependencies between transactions and looks for
-//! cycles. That method can miss violations. For example, it does not know the order of two blind
-//! writes (writes that do not follow a read of their key) if no read reveals that order. This
-//! module instead searches for a commit order in which the model allows every read.
+//! cycles. That method can miss violations. For example, it cannot order two blind writes unless
+//! some read reveals their order. (A write is *blind* if its transaction did not read the key
+//! first.)
+//!
+//! This module instead searches for a commit order in which the model allows every read. The search
+//! starts with a *candidate order*, and repairs it by swapping transactions.
 //!
 //! - Module `level` represents each model as a `Level`, which says which writes a read must see.
-//! - Module `observed` resolves each read to the transaction that wrote its value.
+//! - Module `observed` finds, for each read, the transaction that wrote the returned value.
 //! - Module `rules` checks one transaction against its predecessors in the candidate order. It
 //!   reports a violation if a read misses a write that the read must see. The violation lists pairs
 //!   of transactions, and any valid order must swap at least one of these pairs.
@@ -17,7 +20,7 @@
 //! polynomial time. Checking the stronger models is NP-complete (Biswas and Enea, "On the
 //! Complexity of Checking Transactional Consistency", OOPSLA 2019).
 //!
-//! The first candidate is the order in which the transactions completed. In a real database, that
+//! The initial candidate is the order in which the transactions completed. In a real database, that
 //! order is close to the commit order.
 
 mod level;
@@ -69,7 +72,7 @@ pub(in crate::external) struct Search<'h> {
     precedence: Precedence,
     /// The prefix of the candidate order that has already been checked and has no violation.
     prefix: Prefix,
-    /// Every violation so far. `precedence` refers to violations by their index in this list.
+    /// Every violation found so far. `precedence` refers to violations by their index in this list.
     violations: Vec<Violation>,
 }
 
@@ -78,7 +81,7 @@ impl<'h> Search<'h> {
     ///
     /// # Errors
     ///
-    /// Returns `Err` if the decision is already known without a search. The error is that decision.
+    /// Returns `Err(decision)` if the decision is already known, so that no search is needed.
     pub fn new(
         history: &'h History,
         data_type: DataType,
@@ -90,6 +93,7 @@ impl<'h> Search<'h> {
             DataType::Register => "w",
         };
         let txns = Transactions::parse(history, write_name).map_err(Decision::Unknown)?;
+        // Without invocation times, the real-time order is unknown, so fall back to process order.
         if level.order == Order::Realtime && !txns.has_invocations() {
             level.order = Order::Process;
         }
@@ -144,8 +148,8 @@ impl<'h> Search<'h> {
     }
 
     /// Returns `Unknown` if the history has an ambiguous read, and `decision` otherwise. A read is
-    /// ambiguous if several writes wrote the value that it returned. The search skips such reads,
-    /// so it can still prove a violation, but it cannot prove that the model holds.
+    /// ambiguous if it returned a value that was written more than once. The search skips such
+    /// reads, so it can still prove a violation, but it cannot prove that the model holds.
     fn unknown_if_ambiguous(&self, decision: Decision) -> Decision {
         let ambiguity = self.observations.ambiguity.clone();
         ambiguity.map_or(decision, Decision::Unknown)
@@ -186,10 +190,10 @@ impl<'h> Search<'h> {
     }
 }
 
-/// Builds the finding (the reported anomaly) for a set of transactions that has no valid order.
-/// `reads` describes some reads by these transactions. Every order contradicts at least one of
-/// those reads. `reads` is empty if no search was needed, because the initial constraints already
-/// form a cycle.
+/// Builds the finding (the reported anomaly) for the transactions in `nodes`, which have no valid
+/// order. `reads` describes some reads by these transactions. Every order contradicts at least one
+/// of those reads. If the initial constraints already form a cycle, no search takes place, and
+/// `reads` is empty.
 fn no_order_finding(
     txns: &Transactions<'_>,
     level: Level,

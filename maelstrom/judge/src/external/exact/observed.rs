@@ -1,5 +1,5 @@
-//! Extracts the facts that the search for a commit order starts from: which transactions committed,
-//! and which write each read observed.
+//! Prepares the search for a commit order. This module determines which transactions committed, and
+//! which write each read observed.
 //!
 //! The search orders the nodes of a graph. A `Node` is the index of a transaction or of an
 //! auxiliary node (see `Observations`).
@@ -19,7 +19,7 @@ use crate::check::txn::transaction::{Key, Transactions};
 use crate::check::txn::words::format_transaction;
 use crate::edn::Value;
 
-/// A read of another transaction's write, or of the initial state.
+/// A read that observed either another transaction's write or the initial state.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Read {
     pub key: Key,
@@ -27,8 +27,8 @@ pub(super) struct Read {
     pub mop_index: u32,
     /// The transaction whose write was read, or `None` if the read saw the initial state.
     pub source: Option<Node>,
-    /// For a read of a list, the number of distinct transactions that appended the returned
-    /// elements. Always 0 for a register.
+    /// The number of list versions that this read observed. Each transaction that appends to a list
+    /// creates one version. Always 0 for a register.
     pub version_count: u32,
 }
 
@@ -50,8 +50,8 @@ pub(super) struct Write {
     pub ordinal: u32,
     /// Whether this is the transaction's last write to the key.
     pub is_final: bool,
-    /// Whether the same value was also written to the key by another write. A read of this value is
-    /// then ambiguous.
+    /// Whether another write stored the same value in the same key. If so, a read of this value is
+    /// ambiguous.
     pub is_repeated: bool,
 }
 
@@ -103,17 +103,18 @@ pub(super) struct Observations {
     pub reads: PerTransaction<Read>,
     /// The updates of each transaction, sorted by key.
     updates: PerTransaction<Update>,
-    /// For each key, the transactions that appended to the key's list, in list order. Only appends
-    /// that some read observed are included. For registers, these vectors are empty.
+    /// For each key, the versions of its list, oldest first. A version is identified by the
+    /// transaction that appended to the list. Only appends that some read observed are included.
+    /// For registers, these vectors are empty.
     pub versions: Vec<Vec<Node>>,
     /// For each transaction, the previous transaction in the same session (client process). Empty
     /// if the consistency model ignores sessions.
     session_predecessors: Vec<Option<Node>>,
     pub real_time: RealTime,
-    /// A message for the user, which is set if any read was skipped as ambiguous. A read is
-    /// ambiguous if its value has several possible writers.
+    /// A message that tells the user about an ambiguous read, or `None` if there is no such read. A
+    /// read is ambiguous if its value has several possible writers. The check skips such reads.
     pub ambiguity: Option<String>,
-    /// Whether each value is written to a key at most once.
+    /// Whether the writes to each key all have distinct values.
     pub has_unique_writes: bool,
 }
 
@@ -185,8 +186,7 @@ impl Observations {
         *self.session_predecessors.get(node)?
     }
 
-    /// Returns the last moment before the transaction `node` began, or `None` if there is no such
-    /// moment.
+    /// Returns the latest moment that precedes the invocation of transaction `node`, if any.
     pub fn moment_before(&self, node: Node) -> Option<Node> {
         Some(self.is_committed.len() + self.real_time.moment_before(node)?)
     }
@@ -196,8 +196,8 @@ impl Observations {
     pub fn fixed_edges(&self, level: Level) -> Vec<(Node, Node)> {
         let txn_count = self.is_committed.len();
         let mut edges = Vec::new();
-        // The reads of a list reveal the order of the appends that they observed. Every unobserved
-        // append comes after the observed appends.
+        // Reading a list reveals the order of the appends so far. Every unobserved append comes
+        // after the observed appends.
         let mut observed_appends = HashSet::default();
         for (key, versions) in (0..).zip(&self.versions) {
             edges.extend(versions.windows(2).map(|pair| (pair[0], pair[1])));
@@ -262,7 +262,7 @@ impl Observations {
                 let write = Write {
                     txn: node,
                     ordinal,
-                    // A write is external if it is the transaction's last write to its key.
+                    // `is_external` marks the transaction's last write to each key.
                     is_final: mop.is_external,
                     is_repeated: false,
                 };
@@ -270,9 +270,9 @@ impl Observations {
                 let Some(earlier_write) = by_value.insert((key, mop.value), write) else {
                     continue;
                 };
-                // A client may retry a failed write with the same value. The retry makes a read
-                // ambiguous only if the consistency model allows dirty reads, because only a dirty
-                // read can see the failed write.
+                // A client may retry a failed write with the same value. Normally no read can see
+                // the failed write, so reads of that value stay unambiguous. They become ambiguous
+                // if the consistency model allows dirty reads.
                 let is_visible =
                     |write: Write| rule == Rule::Uncommitted || !txns.all[write.txn].is_failed();
                 let is_repeated = is_visible(earlier_write) && is_visible(write);
@@ -376,8 +376,8 @@ impl Observations {
 
 /// Returns the session predecessor of each transaction.
 ///
-/// Any transaction can have a predecessor, but only a successful transaction can be one. An
-/// indeterminate transaction may commit at any later time, and a failed transaction never commits.
+/// Only successful transactions count as predecessors. An indeterminate transaction may commit at
+/// any later time, and a failed transaction never commits.
 fn session_predecessors(txns: &Transactions<'_>) -> Vec<Option<Node>> {
     let mut latest_txn_by_process = BTreeMap::new();
     let mut predecessors = Vec::with_capacity(txns.all.len());
@@ -406,8 +406,8 @@ impl<'h> Writes<'_, 'h> {
     }
 
     /// Checks that `reader` was allowed to observe `write`, and returns an anomaly if not. The
-    /// write must be *installed*: it is the writer's last write to the key, and the writer did not
-    /// fail. In addition, the writer must not be `reader` itself.
+    /// write must be *installed*, which means that its transaction did not fail and did not write
+    /// the key again. In addition, the writer must not be `reader` itself.
     pub fn require_installed(
         &self,
         reader: Node,

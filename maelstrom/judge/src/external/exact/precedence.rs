@@ -6,13 +6,14 @@
 //!
 //! The caller checks the current order against a consistency model. For each violation, the caller
 //! supplies several pairs of nodes. At least one of these pairs must be swapped to repair the
-//! violation. The search swaps a pair by adding an edge. The new edge is a *choice* if there are
-//! still untried pairs. If all other pairs have proved impossible to swap, the new edge is
+//! violation. The search swaps a pair by adding an edge. The new edge is a *choice* if the search
+//! could have tried another pair instead. If no other pair can be swapped, the new edge is
 //! *implied*.
 //!
-//! If no pair can be swapped, the search reverses the latest choice that led to this conflict.
-//! Unrelated choices are kept. As a result, the costs of searching independent parts of a history
-//! add up instead of multiplying (Ginsberg, "Dynamic Backtracking", 1993).
+//! If no pair can be swapped, the search has reached a *contradiction*. It then reverses the latest
+//! choice that led to the contradiction. Unrelated choices are kept. As a result, the costs of
+//! searching independent parts of a history add up instead of multiplying (Ginsberg, "Dynamic
+//! Backtracking", 1993).
 
 use std::collections::BTreeSet;
 
@@ -28,7 +29,7 @@ const NO_EDGE: EdgeId = EdgeId::MAX;
 struct Edge {
     first: u32,
     second: u32,
-    /// The next edge in the linked list of the edges that lead to `second`.
+    /// The incoming edges of `second` form a linked list. This is the next edge in that list.
     next: EdgeId,
 }
 
@@ -47,7 +48,8 @@ struct Proof {
 /// An edge that the search added.
 struct AddedEdge {
     proof: Proof,
-    /// The edges that depend on this choice, including this edge itself. Empty for an implied edge.
+    /// If this edge is a choice, the edges that depend on it, including the edge itself. If this
+    /// edge is implied, the list is empty.
     dependents: Vec<EdgeId>,
     is_retracted: bool,
 }
@@ -70,7 +72,7 @@ pub(super) struct Precedence {
     /// remaining edges.
     fixed_edge_count: usize,
     added_edges: Vec<AddedEdge>,
-    /// The number of positions at the start of `order` that have not changed since the last call to
+    /// The length of the prefix of `order` that has not changed since the last call to
     /// `take_unchanged_prefix_len`.
     unchanged_prefix_len: usize,
     /// During a traversal, the edge by which each node was reached.
@@ -104,8 +106,8 @@ impl Precedence {
         for &(first, second) in edges {
             precedence.link_edge(first, second);
         }
-        // The current path of a depth-first search. Each element holds a node and the incoming edge
-        // that the search will follow next from that node.
+        // The current path of a depth-first traversal, which follows edges backward. Each element
+        // holds a node and the next incoming edge to follow.
         let mut path: Vec<(Node, EdgeId)> = Vec::new();
         for root in 0..node_count {
             if precedence.positions[root] == UNSEEN {
@@ -137,7 +139,7 @@ impl Precedence {
         Some(*self.order.get(position)? as Node)
     }
 
-    /// Returns how many positions at the start of the order have not changed since the last call.
+    /// Returns the length of the order's prefix that has not changed since the last call.
     pub fn take_unchanged_prefix_len(&mut self) -> usize {
         std::mem::replace(&mut self.unchanged_prefix_len, self.order.len())
     }
@@ -154,8 +156,8 @@ impl Precedence {
         pairs: &[(Node, Node)],
         violation_index: usize,
     ) -> Result<(), Refutation> {
-        // The initial order is nearly right, so nodes that are close together are the most likely
-        // to be in the wrong order. Try those pairs first.
+        // The initial order is usually close to a valid order, so a node rarely needs to move far.
+        // Start with the pairs whose nodes are closest together.
         let mut pairs = pairs.to_vec();
         pairs.sort_by_key(|&(first, second)| self.positions[second] - self.positions[first]);
         let mut proof = Proof {
@@ -188,9 +190,9 @@ impl Precedence {
                     self.add_edge(second as Node, first as Node, proof);
                     return Ok(());
                 };
-                // `path` blocks the reversal. If the path depends on a later choice, retract that
-                // later choice. Otherwise, both orders of the two nodes are impossible, so an
-                // earlier choice must be wrong.
+                // The edges in `path` prevent the reversal. If they depend on a choice that was
+                // made after `choice`, retract that later choice. Otherwise, both orders of the two
+                // nodes are impossible, so an earlier choice must be wrong.
                 let latest_choice = self.choices_on_path(&path).max();
                 match latest_choice.filter(|latest_choice| *latest_choice > choice) {
                     Some(later_choice) => self.retract(later_choice),
@@ -251,7 +253,7 @@ impl Precedence {
         if path.is_empty() { Ok(()) } else { Err(path) }
     }
 
-    /// Inserts an edge into the graph, without a proof.
+    /// Inserts an edge into the graph, but stores no proof for it.
     fn link_edge(&mut self, first: Node, second: Node) -> EdgeId {
         let id = self.edges.len() as EdgeId;
         self.edges.push(Edge {
@@ -264,8 +266,8 @@ impl Precedence {
 
     /// Inserts a chosen or implied edge into the graph, and stores its proof.
     fn add_edge(&mut self, first: Node, second: Node, proof: Proof) {
-        /// Each proof stays in memory until the search ends. Adding an edge therefore costs extra
-        /// steps, so that the caller's budget of steps also limits memory use.
+        /// The extra steps that are charged for each added edge, because its proof stays in memory
+        /// until the search ends. This way, the caller's step budget also limits memory use.
         const STEPS_PER_EDGE: usize = 100;
         self.steps += STEPS_PER_EDGE + 4 * (proof.choices.len() + proof.edges.len());
         let id = self.link_edge(first, second);

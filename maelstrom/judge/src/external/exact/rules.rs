@@ -1,12 +1,17 @@
-//! Checks whether a transaction's reads are allowed at its position in a candidate commit order.
+//! Checks a candidate commit order, one transaction at a time. Each transaction's reads must be
+//! legal, given the transactions before it. The part of the order that has already been checked is
+//! the *prefix*.
 //!
-//! The order is a sequence of `Node`s. A node is either a transaction or a *moment*, which marks
+//! The order is a sequence of `Node`s. A node is either a transaction or a *moment*. A moment marks
 //! the point in real time at which some transaction completed.
 //!
-//! The *reader* is the transaction that is being checked. One of its reads is *stale* if it missed
-//! a write: an earlier transaction in the order had already overwritten the value that the read
-//! returned. A `Rule` specifies which writes a read must see, and so determines which stale reads
-//! are forbidden.
+//! The *reader* is the transaction that is being checked. A read is *stale* if a transaction before
+//! the reader has already overwritten the value that the read returned. The read has then *missed*
+//! that transaction's write. A `Rule` specifies which writes a read must see, and so determines
+//! which stale reads are forbidden.
+//!
+//! A *mop* (micro-operation) is a single read or write. An *update* summarizes all of a
+//! transaction's writes to one key.
 
 use foldhash::HashSet;
 
@@ -20,19 +25,19 @@ use crate::check::txn::transaction::Key;
 pub(super) struct Violation {
     pub reader: Node,
     pub read: Read,
-    /// The transaction whose write the read should have seen.
+    /// The transaction whose write was missed.
     pub missed: Node,
     /// The transactions through which the reader depends on `missed`.
     pub intermediates: Vec<Node>,
-    /// Pairs `(earlier, later)` of transactions whose order causes the violation. To avoid the
-    /// violation, a candidate order must reverse at least one of these pairs.
+    /// The orderings that cause the violation, as `(earlier, later)` pairs of transactions. To
+    /// avoid the violation, a candidate order must reverse at least one of these pairs.
     pub pairs: Vec<(Node, Node)>,
 }
 
 /// How a transaction depends on an earlier transaction.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Dependency {
-    /// The later transaction read a write of the earlier one.
+    /// The later transaction read a value that the earlier one wrote.
     Read,
     /// The later transaction directly follows the earlier one in the same session.
     Session,
@@ -42,7 +47,8 @@ enum Dependency {
     Anti,
 }
 
-/// The state of a traversal that follows a chain of dependencies backward from a reader.
+/// The state of a traversal. The traversal starts at the reader and follows a chain of dependencies
+/// backward.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum ChainState {
     /// At the reader.
@@ -84,9 +90,8 @@ struct Link {
     chain: ChainState,
     /// The index of the link from which the traversal reached this link.
     previous_link: usize,
-    /// This link was reached through a dependency. If that dependency results from the order of two
-    /// transactions in the prefix, this field holds the two transactions. It is `None` if the
-    /// dependency exists in every candidate order.
+    /// The two transactions whose order creates the dependency between the previous link and this
+    /// link. `None` if that dependency exists in every candidate order.
     pair: Option<(Node, Node)>,
 }
 
@@ -98,11 +103,11 @@ pub(super) struct Prefix {
     /// For each key, the transactions that wrote it, in commit order.
     writers: Vec<Vec<Node>>,
     /// For each key, the transactions that read it, in commit order. Read-only transactions are
-    /// omitted. Each reader is paired with the writer of the value that it read, or `None` for the
-    /// initial value.
+    /// omitted. Each transaction is paired with the *source* of its read, which is the transaction
+    /// that wrote the value. The source is `None` for the initial value.
     readers: Vec<Vec<(Node, Option<Node>)>>,
-    /// One transaction per moment. Of all transactions that had completed by that moment, it is the
-    /// one that comes last in the commit order.
+    /// Indexed by moment. Among the transactions that had completed by that moment, the entry is
+    /// the one that comes last in the commit order.
     last_txn_at_moment: Vec<Node>,
     /// A measure of the work done so far. It grows with each read and each dependency that is
     /// visited.
@@ -141,8 +146,8 @@ impl Prefix {
         {
             self.readers[read.key as usize].push((node, read.source));
         }
-        // Moments are numbered after the transactions, and `is_committed` has one entry per
-        // transaction.
+        // The node numbers of moments start after those of transactions. `is_committed.len()` is
+        // the number of transactions.
         if let Some(moment) = node.checked_sub(observations.is_committed.len()) {
             let earlier = moment
                 .checked_sub(1)
@@ -201,9 +206,9 @@ impl Prefix {
             let Some(mut violation) = self.check_stale_read(stale_read, observations, rule) else {
                 continue;
             };
-            // For a register, swapping `source` and the missed writer would also avoid the
-            // violation. For a list, that is not possible, because the reads reveal the order of
-            // the appends.
+            // For a register, moving the missed write before the read's source would also avoid the
+            // violation. For a list, such a move is impossible, because the reads determine the
+            // order of the appends.
             if let (Some(source), DataType::Register) = (read.source, observations.data_type) {
                 violation.pairs.push((source, violation.missed));
             }
@@ -213,8 +218,8 @@ impl Prefix {
     }
 
     /// Decides whether `rule` forbids a stale read. If so, returns `stale_read` with its `pairs`
-    /// filled in. Otherwise returns `None`. The caller sets `stale_read.missed` to the first writer
-    /// that the read missed.
+    /// filled in. Otherwise returns `None`. On entry, `stale_read.missed` must be the first
+    /// transaction whose write was missed.
     fn check_stale_read(
         &mut self,
         mut stale_read: Violation,
@@ -237,9 +242,9 @@ impl Prefix {
         must_see_all_writes.then_some(stale_read)
     }
 
-    /// Returns the violation if the reader's snapshot must include the missed write. A snapshot is
-    /// a prefix of the order, and must be long enough to include every transaction that the reader
-    /// is required to see.
+    /// Returns the violation if the reader's snapshot must include the missed write. A snapshot
+    /// contains all transactions up to some position in the order. It must include every
+    /// transaction that the reader is required to see.
     fn check_snapshot(
         &mut self,
         mut stale_read: Violation,
@@ -349,9 +354,9 @@ impl Prefix {
         None
     }
 
-    /// Calls `visit` for each transaction that `node` depends on through a dependency of the given
-    /// kind. `visit` also receives the two transactions whose order creates the dependency, or
-    /// `None` if the dependency exists in every candidate order.
+    /// Calls `visit` for each transaction that `node` depends on. Only dependencies of the given
+    /// kind count. `visit` also receives the two transactions whose order creates the dependency,
+    /// or `None` if the dependency exists in every candidate order.
     fn for_each_dependency(
         &self,
         node: Node,
@@ -368,8 +373,8 @@ impl Prefix {
             Dependency::Read => {
                 let reads = observations.reads.get(node).iter();
                 for read in reads.take_while(|read| read.mop_index < window.mop_limit) {
-                    // A read of a list depends on every transaction that appended one of the
-                    // returned elements, not just on the last of these transactions.
+                    // A read of a list depends on the appender of every returned element, not just
+                    // on the last appender.
                     let appenders =
                         &observations.versions[read.key as usize][..read.version_count as usize];
                     let sources = read
@@ -422,12 +427,13 @@ impl Prefix {
     }
 }
 
-/// The bounds of the search for dependencies that are relevant to a read.
+/// Limits the search for dependencies to those that can affect a stale read.
 #[derive(Clone, Copy)]
 struct DependencyWindow {
-    /// The position of the first writer that the read missed. Earlier transactions are ignored.
+    /// The position of the first transaction whose write was missed. Earlier transactions are
+    /// ignored.
     start: u32,
-    /// The number of micro-operations (mops) to consider, counted from the start of the
-    /// transaction. Dependencies that arise from later micro-operations are ignored.
+    /// The number of micro-operations to consider, counted from the start of the transaction.
+    /// Dependencies that arise from later micro-operations are ignored.
     mop_limit: u32,
 }

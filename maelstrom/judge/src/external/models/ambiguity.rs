@@ -1,11 +1,13 @@
-//! Withholds the verdict if it depends on the meaning of an unrecognized field in the history file.
+//! Reports `unknown` if the verdict depends on what an unrecognized field in the history file
+//! means.
 //!
 //! An unrecognized field may raise a yes-or-no [question](super::questions), such as "does this
 //! field hold each operation's key?" A question is *open* if its answer could change the verdict.
 //!
-//! If a file has one open question, the history is checked once for each answer. The verdict is
-//! withheld if the two results contradict each other. If a file has several open questions, the
-//! verdict is always withheld. Thus at most one additional check is needed.
+//! The original verdict assumes that every answer is "no". If there is one open question, this
+//! module checks the history again with the answer "yes", and withholds the verdict if the two
+//! results contradict each other. If there are several open questions, it withholds the verdict
+//! without checking again.
 
 use super::check_result::{CheckResult, WithRemarks};
 use super::questions::{Impact, Question};
@@ -14,7 +16,8 @@ use crate::check::{Analysis, Verdict};
 use crate::external::reader::{Transcript, format_option};
 
 /// Returns `analysis` if its verdict does not depend on the answers to `questions`. Otherwise
-/// returns an unknown verdict, with a message that lists the open questions.
+/// returns an unknown verdict, with a message that lists the open questions. `transcript` is the
+/// parsed history file.
 pub(super) fn withhold_if_ambiguous(
     analysis: Box<dyn Analysis>,
     mut questions: Vec<Question>,
@@ -23,13 +26,14 @@ pub(super) fn withhold_if_ambiguous(
     options: &Options<'_>,
 ) -> Box<dyn Analysis> {
     let verdict = analysis.verdict();
-    // Keep the questions that matter for this verdict. `implies_invalid` means that a "yes" would
-    // certainly make the history invalid. `Impact::Any` means that a "yes" could change even a
-    // valid verdict.
+    // Keep the questions that matter for this verdict. If the verdict is invalid, drop those where
+    // a "yes" would only confirm it (`implies_invalid`). Otherwise, keep only those where a "yes"
+    // could change even a valid verdict (`Impact::Any`).
     questions.retain(|question| match verdict {
         Verdict::Invalid => !question.implies_invalid,
         Verdict::Valid | Verdict::Unknown => question.impact == Impact::Any,
     });
+    // Some questions only add a remark to the result. The rest are open.
     let (remarks, open_questions): (Vec<_>, Vec<_>) = (questions.iter())
         .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
     let field_name = |question: &Question| transcript.cells.interned_text(question.name);

@@ -24,8 +24,8 @@ struct Balances<'h> {
     accounts: BTreeSet<Value>,
     /// The sum of the balances, in billionths.
     total: i128,
-    /// The maximum rounding error of the total, in billionths. Each floating-point balance adds one
-    /// billionth.
+    /// The maximum rounding error of the total, in billionths. Each floating-point balance may be
+    /// off by one billionth.
     max_rounding_error: i128,
     /// The first account with a negative balance.
     overdrawn_account: Option<Value>,
@@ -33,7 +33,7 @@ struct Balances<'h> {
 
 /// Checks a history of `transfer` and `read` operations. A read returns the balances of all accounts.
 ///
-/// Every read must show the same accounts with the same total. A balance may be negative only if
+/// All reads must show the same accounts and the same total. A balance may be negative only if
 /// overdrafts are allowed. If `settings` does not specify the total, the first read determines the
 /// expected total.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
@@ -80,7 +80,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         } else {
             continue;
         };
-        // The proof cites each read by the history index of its completion, `returned`.
+        // The proof lists the reads that show the anomaly, each with the history index of its completion.
         let mut proof = vec![(read.attempt, read.attempt.returned)];
         if settings.total.is_none() && anomaly != "negative-balance" {
             proof.push((first_read.attempt, first_read.attempt.returned));
@@ -130,8 +130,8 @@ fn parse_balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>>
     Some(balances)
 }
 
-/// Returns the ID and the balance of `account`, which is the element at position `index` of a list.
-/// If the element has no ID, `index` serves as the ID.
+/// Parses one element of a list of accounts, and returns the account's ID and balance. If the
+/// element has no ID, its `index` in the list serves as the ID.
 fn parse_account(index: usize, account: &Value) -> Option<(Value, &Value)> {
     if let Some([account, balance]) = account.as_seq() {
         return Some((account.clone(), balance));

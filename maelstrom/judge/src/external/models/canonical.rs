@@ -1,10 +1,11 @@
-//! Converts the operations on an object to a canonical form, so that the data models (such as
-//! `register` and `queue`) are independent of file formats.
+//! Converts the operations in a history file to a canonical form. This keeps the data models, such
+//! as `register` and `queue`, independent of file formats.
 //!
 //! Three other modules prepare the conversion. Module [`wrapping`](super::wrapping) unwraps
-//! arguments, module [`conventions`](super::conventions) infers where the file stores keys, and
-//! module [`responses`](super::responses) interprets the responses. This module then turns each
-//! operation into a [`Call`] with these values:
+//! arguments, so that `{"value": 5}` becomes `5`, for example. Module
+//! [`conventions`](super::conventions) infers where the file stores keys. Module
+//! [`responses`](super::responses) interprets the responses. This module then turns each operation
+//! into a [`Call`] with these values:
 //!
 //! | operation | argument | result |
 //! |---|---|---|
@@ -25,8 +26,8 @@ use super::{CasReturns, Keys};
 use crate::edn::{Cell, Value};
 use crate::history::{Kind, Transcript};
 
-/// An operation in canonical form. A `Cell` is a compact handle to a value in the parsed file,
-/// which is called the *transcript*.
+/// An operation in canonical form. The parsed file is called the *transcript*, and a `Cell` is a
+/// compact handle to one value in the transcript.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
     pub argument: Cell,
@@ -44,7 +45,8 @@ pub(super) struct Call {
 /// Keeps `Call` small, because a history can have millions of calls.
 const _: () = assert!(size_of::<Call>() <= 32);
 
-/// Splits each operation of a file into its key, its argument and its response.
+/// Splits each operation of a file into its key, its argument and its response. An operation is
+/// given as an `OperationPair`, which holds the invocation and the completion.
 pub(super) struct OperationSplitter<'a> {
     pub transcript: &'a Transcript,
     pub conventions: &'a Conventions,
@@ -167,10 +169,12 @@ impl OperationSplitter<'_> {
         }
     }
 
-    /// Returns the outcome of a compare-and-set whose response is data rather than a status. The
-    /// outcome is `info` if the data does not show whether the operation took effect. Returns
-    /// `None` if the comparison failed. The operation then counts as a read that returned this
-    /// data.
+    /// Infers the outcome of a compare-and-set that returned a value instead of reporting success
+    /// or failure. The outcome is `info` if the value does not show whether the operation took
+    /// effect.
+    ///
+    /// Returns `None` if the value shows that the comparison failed. The caller then treats the
+    /// operation as a read of that value.
     fn cas_outcome(
         &self,
         response: Cell,
@@ -183,10 +187,10 @@ impl OperationSplitter<'_> {
         match (cas_returns, argument.as_seq()) {
             _ if cas_arguments(response.clone()) == argument => Some(Kind::Ok),
             (None, _) => Some(Kind::Info),
-            // The response is the old value.
+            // The response is the value that the operation found in the register.
             (Some(CasReturns::Found), Some([from, _])) => (response == *from).then_some(Kind::Ok),
-            // The response is the value after the operation. Even if it equals `to`, the operation
-            // may have failed, because the register may already have held `to`.
+            // The response is the value that the operation left in the register. Even if it equals
+            // `to`, the operation may have failed, because the register may already have held `to`.
             (Some(CasReturns::Left), Some([_, to])) => (response == *to).then_some(Kind::Info),
             _ => Some(Kind::Ok),
         }
@@ -212,8 +216,7 @@ impl OperationSplitter<'_> {
     }
 }
 
-/// Treats a failed compare-and-set as a read, and returns that read. Its result is the value that
-/// the compare-and-set found.
+/// Converts a failed compare-and-set to a read that returned `found_value`.
 fn cas_as_read(pair: &OperationPair<'_>, found_value: Cell) -> Call {
     Call {
         argument: Cell::NIL,
@@ -227,6 +230,7 @@ fn cas_as_read(pair: &OperationPair<'_>, found_value: Cell) -> Call {
 /// Converts a compare-and-set argument such as `{:old 1 :new 2}` to the form `[from to]`. Other
 /// values are returned unchanged.
 pub(super) fn cas_arguments(value: Value) -> Value {
+    // Each string lists alternative names for one field.
     let from = value
         .field_values("from old expected expect compare")
         .next();

@@ -1,7 +1,8 @@
 //! Lists the data models that a history can be checked against, such as registers and queues.
 //!
-//! Each model has *functions*, which are its kinds of operation, such as `read` and `write`. Models
-//! and functions also have aliases: the names that other tools commonly use for them.
+//! A *function* is a kind of operation, such as `read` or `write`. The models for transactions and
+//! logs list no functions. Models and functions also have aliases: the names that other tools
+//! commonly use for them.
 
 use super::collection::Collection;
 use super::operations::{Function, Role};
@@ -43,9 +44,11 @@ const DRAIN: Function = function("drain", Role::Query, "dequeueall popall");
 
 /// All data models.
 ///
-/// `Checker::Objects` holds a checker for a single object, such as one register, and an optional
-/// checker for consistency models that ignore real time. `Checker::Transactions` holds the name of
-/// the micro-operation that writes, and a checker for the whole history.
+/// `Checker::Objects` holds up to two checkers. The first checks each object, such as a register,
+/// on its own. The second is for consistency models that are weaker than linearizability. It checks
+/// all objects together, and ignores real-time order.
+///
+/// In `Checker::Transactions`, the string is the name of the write operation within a transaction.
 pub static MODELS: [NamedModel; 13] = [
     NamedModel {
         name: "register",

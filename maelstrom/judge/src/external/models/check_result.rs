@@ -1,5 +1,5 @@
-//! Defines `CheckResult`, the result type for checking a history against a model, such as a
-//! register or a queue.
+//! Defines `CheckResult`, the result of checking a history against a data model such as a register
+//! or a queue.
 
 use super::operations::Attempt;
 use crate::check::findings::{indented, to_edn};
@@ -11,8 +11,9 @@ use crate::edn::Value;
 pub(super) struct CheckResult {
     pub verdict: Verdict,
     pub findings: Vec<Finding>,
-    /// A sequential order of operations that explains the history, as a list of history indices. It
-    /// includes only the operations that took effect. The list is empty if no such order is known.
+    /// A sequential order of the operations that is consistent with the history. The list holds the
+    /// history indices of the operations that took effect. The list is empty if no such order is
+    /// known.
     pub order: Vec<usize>,
 }
 
@@ -28,8 +29,9 @@ impl CheckResult {
     }
 
     /// Creates a result with the verdict `Invalid`. Its text is `summary`, followed by a list of
-    /// the operations in `proof`. Each element of `proof` pairs an operation (an `Attempt`) with
-    /// the history index to cite, which is the index of either its invocation or its completion.
+    /// the operations in `proof`. Each element of `proof` holds an operation (an `Attempt`) and a
+    /// history index. The finding cites that index, which refers to the operation's invocation or
+    /// completion.
     pub(super) fn with_proof(
         anomaly: &str,
         summary: &str,
@@ -72,8 +74,8 @@ impl Analysis for CheckResult {
     }
 }
 
-/// Adds remarks (field 0) to an analysis (field 1). A remark is a note for the user, and does not
-/// affect the verdict.
+/// Wraps an analysis and adds a list of remarks to it. A remark is a note for the user, and does
+/// not affect the verdict.
 #[derive(Debug)]
 pub(super) struct WithRemarks<A: ?Sized>(pub Vec<String>, pub Box<A>);
 

@@ -31,13 +31,15 @@ pub(super) enum Collection {
 pub(super) enum CollectionOp {
     /// Adds an element.
     Add(Value),
-    /// Removes an element, and holds the result. `Some(Value::Nil)` means that the collection was
-    /// empty. `None` means that there was no response, so the removal is *indeterminate*: it may
-    /// have removed any element, or none.
+    /// Removes an element. The field is the element that the removal returned. `Some(Value::Nil)`
+    /// means that the collection was empty. `None` means that there was no response, so the removal
+    /// is *indeterminate*: it may have removed any element, or none.
     Remove(Option<Value>),
 }
 
 impl Collection {
+    /// Returns the name that explanations use. They call a bag a queue, because a bag models an
+    /// unordered queue.
     fn name(self) -> &'static str {
         match self {
             Collection::Queue | Collection::Bag => "queue",
@@ -70,9 +72,9 @@ impl Collection {
             Err(violation) => return Some(violation),
         };
         // An indeterminate removal may have removed any element, so guess which element it took.
-        // The candidates are the elements that no removal returned. Each candidate has a deadline:
-        // if it is still in the collection after that time, the history has a violation. Assign the
-        // removals to the candidates, earliest deadline first.
+        // The candidates are the elements that no removal returned. Each candidate has a deadline.
+        // If the candidate is still in the collection after its deadline, the history has a
+        // violation. Assign the removals to the candidates, earliest deadline first.
         let all_elements = elements.all.clone();
         let are_deadlines_met = match self {
             Collection::Queue => {
@@ -83,15 +85,17 @@ impl Collection {
                 stack::pop_deadline(element, &all_elements)
             }),
         };
-        // A violation is certain if there was nothing to guess. It is also certain if a deadline
-        // was missed, because then every other guess would miss a deadline too.
+        // If the checks below find a violation, a wrong guess may be to blame. The violation is
+        // certainly real in two cases: there was nothing to guess, or our guess missed a deadline.
+        // In the second case, every other guess would miss a deadline too.
         let is_violation_certain = elements.indeterminate_removals.is_empty() || !are_deadlines_met;
         let order_violation = match self {
             Collection::Queue => queue::fifo_violation(&elements.all),
             Collection::Bag => None,
             Collection::Stack => stack::nesting_violation(&elements.all),
         };
-        // The other kind of violation is a removal that found nothing in a nonempty collection.
+        // If the order is correct, look for a removal that found nothing although the collection
+        // was not empty.
         match order_violation.or_else(|| elements.find_false_empty_result(self.name())) {
             None => Some(CheckResult::default()),
             // The violation may be due to a wrong guess about the indeterminate removals.
@@ -174,8 +178,9 @@ impl Sequential for Collection {
         })
     }
 
-    /// Splits operations into steps. A drain is an operation that removes all elements. It becomes
-    /// one removal per element, followed by a removal that finds the collection empty.
+    /// Splits the history's operations (`attempts`) into single additions and removals. A *drain*
+    /// is an operation that removes all elements. It is split into one removal per element,
+    /// followed by a removal that finds the collection empty.
     fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<CollectionStep<'a>>, CheckResult> {
         let mut steps = Vec::with_capacity(attempts.len());
         for attempt in attempts {
@@ -200,7 +205,8 @@ impl Sequential for Collection {
         Ok(steps)
     }
 
-    /// Returns the cost of copying a state: one for the vector, and one for each element.
+    /// Returns the size of a state, which measures the cost of copying it. The size is 1 for the
+    /// vector, plus 1 per element.
     fn size(&self, contents: &Vec<Value>) -> usize {
         1 + contents.len()
     }

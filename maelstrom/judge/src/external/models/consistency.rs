@@ -35,8 +35,9 @@ pub(super) fn unsupported_option_error(
             supports_consistency,
         ),
         ("--keys", options.keys.is_some(), supports_keys),
-        // `--strict-nil` makes a read of `nil` mean that the object is empty. Registers implement
-        // this option, and all other models except `counter` always behave that way.
+        // With `--strict-nil`, a read that returns `nil` means that the object is empty. The option
+        // affects only registers. `counter` rejects the option. All other models accept it, because
+        // they always treat `nil` this way.
         (
             "--strict-nil",
             options.strict_nil,
@@ -81,9 +82,9 @@ pub(super) fn is_eventual(model: &NamedModel, consistency: &str) -> bool {
     matches!(model.name, "set" | "counter") && consistency == "eventual"
 }
 
-/// Returns whether any requested consistency model depends on the real-time order between
-/// operations of different clients. If no model was requested, the default model applies, and the
-/// result is true.
+/// Returns whether any requested consistency model depends on the real-time order of operations
+/// across clients. Returns true if no model was requested, because the default model depends on
+/// that order.
 pub(super) fn needs_real_time(options: &Options<'_>) -> bool {
     let is_real_time = |name: &String| Level::from_name(name).is_none_or(Level::respects_real_time);
     options.consistency.is_empty() || options.consistency.iter().any(is_real_time)

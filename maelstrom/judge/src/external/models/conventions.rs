@@ -10,8 +10,7 @@
 //!
 //! * A *function* is a type of operation, such as `read` (Jepsen's `:f`).
 //! * A *query* is a read, or a removal such as `dequeue`.
-//! * An *answer* is an operation's response.
-//! * A *label* is a field, such as `name` or `topic`, that may or may not hold the key.
+//! * A *label* is a field that might hold the key, such as `name` or `topic`.
 //! * A `Transcript` is the parsed file, and a `Cell` is a handle to one value in it.
 
 use super::objects::{OperationPair, PairedOperations};
@@ -26,7 +25,7 @@ use crate::history::Kind;
 pub(super) struct Conventions {
     /// Where the operations record their keys.
     pub keys: Keys,
-    /// The field that holds the keys. If there is no such field, this value is a placeholder.
+    /// The field that holds the keys. It is meaningless if the file has no such field.
     pub key_field: Field,
     /// Which total an increment returns, or `None` if increments do not return a total.
     pub returned_total: Option<ReturnedTotal>,
@@ -89,16 +88,16 @@ impl Shape {
 pub(super) struct FunctionStats {
     arguments: ShapeCounts,
     answers: ShapeCounts,
-    /// The number of operations for which the file records a response but no argument. Each such
-    /// operation is a single entry with a single value.
+    /// The number of operations for which the file records a response but no argument. This happens
+    /// in files that record only one value per operation.
     response_only_count: usize,
 }
 
 impl FunctionStats {
-    /// Returns whether the file records this function's arguments only in completions. That is
-    /// assumed if every invocation holds at most a key, and some completion holds a value.
+    /// Returns whether the file records this function's arguments only in completions. This is
+    /// assumed if no invocation holds more than a key, but some completion holds a value.
     pub fn is_argument_in_completion(&self) -> bool {
-        // Skip `Nothing` and `OnlyKey` in the arguments, and `Nothing` in the answers.
+        // Skip `Nothing` and `OnlyKey` in the arguments, and `Nothing` in the responses.
         let [_, _, arguments @ ..] = self.arguments;
         let [_, answers @ ..] = self.answers;
         arguments.iter().sum::<usize>() == 0 && answers.iter().sum::<usize>() > 0
@@ -185,8 +184,8 @@ impl Conventions {
         } else {
             CliOption::not_inferred(keys)
         }];
-        // Omit `--keys none` if it merely restates the default. Passing it explicitly has a side
-        // effect: it disables the check for unrecognized fields that may be keys.
+        // Omit `--keys none` if it merely restates the default. The explicit option has a side
+        // effect: Eddy no longer checks whether an unrecognized field might hold keys.
         cli_options
             .retain(|_| self.keys != Keys::None || has_nonstandard_keys || options.keys.is_some());
         let first = paired_operations.pairs(transcript).next();
@@ -217,9 +216,9 @@ impl Conventions {
         cli_options
     }
 
-    /// Returns the outer part of an operation's composite key, or `None` if the key is not
-    /// composite. A key is composite if the operation's value contains a key, and the user has also
-    /// declared a key field. That field holds the outer part.
+    /// Returns the outer key of an operation that has two keys, or `None` for any other operation.
+    /// The *inner* key is part of the operation's value. The *outer* key is in a separate field,
+    /// which the user has declared to be a key field.
     pub fn outer_key(&self, pair: &OperationPair<'_>, transcript: &Transcript) -> Option<Cell> {
         if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
             return None;
@@ -232,7 +231,7 @@ impl Conventions {
 }
 
 /// Returns whether to use the labels as keys, and adds a note if so. Labels are used if every
-/// operation has a label, and the labels are not all equal.
+/// operation has a label, and at least two labels differ.
 fn should_use_labels_as_keys(
     transcript: &Transcript,
     paired_operations: &PairedOperations,
@@ -372,13 +371,13 @@ fn infer_returned_total(
     // A new total is normally at least the counter's initial value plus the amount added. A lower
     // response therefore suggests that increments return the old total.
     let (mut has_non_echo_answer, mut has_answer_too_low_for_new_total) = (false, false);
-    // Subtractions invalidate that evidence, because they can make even a new total that low.
+    // That reasoning fails if there are subtractions, because a new total can then be lower too.
     let has_subtractions = pairs.clone().any(|pair| {
         let function = &functions[pair.function];
         let is_negative = as_number(pair.invocation.value).is_some_and(i64::is_negative);
         function.role == Role::Increment && is_negative != (function.name == "subtract")
     });
-    // Whether the file calls the function something like `incr`, instead of `add` or `subtract`.
+    // Whether the function has a name like `incr` in the file, rather than `add` or `subtract`.
     // Functions with such names usually return the total.
     let mut has_incr_like_name = false;
     let (mut smallest_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
@@ -436,8 +435,8 @@ fn infer_returned_total(
             true
         }
         // Every response equals its argument, so the responses are probably echoes, as in Jepsen.
-        // They are taken for totals only under two conditions: the function has a name like `incr`,
-        // and no read returned more than the largest response.
+        // Treat them as totals if the function has a name like `incr`, and no read returned more
+        // than the largest response.
         None => {
             let returns_total = has_incr_like_name && largest_read <= largest_answer;
             notes.extend(

@@ -12,8 +12,8 @@ use crate::edn::Value;
 use crate::history::History;
 
 /// Checks the `add`, `subtract` and `read` operations on one counter. By default, they must be
-/// linearizable. Under `eventual` consistency, only the *final reads* are checked. A read is final
-/// if it began after the last update.
+/// linearizable. If the settings ask for eventual consistency, only the *final reads* are checked.
+/// A read is final if it began after the last update.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let model = match Counter::new(&settings.initial) {
         Ok(model) => model,
@@ -45,8 +45,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 }
 
 /// Checks whether the operations on all counters fit into one sequence that explains every result.
-/// The sequence need not respect real time. `order` says whether it must preserve the order of each
-/// process's operations.
+/// The sequence need not respect real time. The parameter `order` says whether each process's
+/// operations must keep their order.
 pub(super) fn check_without_real_time(
     objects: &Objects<'_>,
     settings: &Settings,
@@ -58,8 +58,9 @@ pub(super) fn check_without_real_time(
     }
 }
 
-/// Rewrites a history into the form that `counter::check` expects. The counter starts at 0, every
-/// subtraction becomes a negative addition, and the final reads are marked with `final?`.
+/// Rewrites a history into the form that `counter::check` expects. That checker assumes an initial
+/// value of 0, so `initial` is subtracted from every read. Every `subtract` becomes a negative
+/// `add`, and the final reads are marked with `final?`.
 fn to_counter_checker_history(history: &History, initial: i128) -> History {
     let updates = history.clients().filter(|op| op.f != "read");
     let last_update_index = updates.map(|op| op.index).max();
@@ -86,7 +87,7 @@ fn to_counter_checker_history(history: &History, initial: i128) -> History {
 }
 
 /// Returns the amount that an operation adds, which is negative for `subtract`. A `nil` argument
-/// counts as 1. Returns `None` for any other argument that is not an integer.
+/// counts as 1. Returns `None` if the argument is neither `nil` nor an integer.
 fn delta(f: &str, value: &Value) -> Option<i128> {
     let amount = match value {
         Value::Nil => 1,
@@ -109,8 +110,8 @@ struct Counter {
 }
 
 impl Counter {
-    /// Creates the model. If `initial` is neither `nil` nor an integer, returns an error that holds
-    /// an unknown verdict.
+    /// Creates the model. If `initial` is neither `nil` nor an integer, the counter cannot be
+    /// checked, and the error contains the verdict `Unknown`.
     fn new(initial: &Value) -> Result<Counter, CheckResult> {
         match initial {
             Value::Nil => Ok(Counter { initial: 0 }),
@@ -142,6 +143,7 @@ impl Model for Counter {
         op.delta == 0
     }
 
+    /// Returns whether the `unanswered` operation could have influenced the result of `op`.
     fn may_explain(&self, unanswered: &CounterOp, op: &CounterOp) -> bool {
         op.sum.is_some() && unanswered.delta != 0
     }

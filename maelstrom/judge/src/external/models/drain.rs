@@ -1,10 +1,11 @@
-//! Checks that each drain of a queue returns its elements in a valid order.
+//! Checks that draining a queue returns the elements in a valid order.
 //!
 //! A *drain* is one operation that dequeues elements until the queue is empty. The other queue
 //! checks treat a drain's dequeues as concurrent, and so accept them in any order.
 //!
-//! In this module, a *step* is one enqueue or dequeue, paired with the operation that it belongs
-//! to. All steps of a drain belong to the same operation, so they have the same invocation index.
+//! In this module, a *step* is one addition (enqueue) or removal (dequeue), paired with the
+//! operation that it belongs to. All steps of a drain belong to the same operation, so they have
+//! the same invocation index.
 
 use std::collections::BTreeMap;
 
@@ -17,15 +18,15 @@ use crate::check::object::Model;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
-/// The maximum number of steps for which the linearizability search is run. The search is
+/// The linearizability search is skipped if the history has more steps than this. The search is
 /// expensive, because each search state holds a copy of the queue.
 const MAX_SEARCH_STEPS: usize = 60;
 
-/// Checks the order within each drain. The history must have passed the other checks.
+/// Checks the order within each drain. The history must have passed the other queue checks.
 ///
-/// For a FIFO queue, first looks for a drain that returned two elements in the wrong order. If
-/// there is no such drain, runs a linearizability search. `name` is what explanations call the
-/// collection.
+/// The check is a linearizability search. For a FIFO queue, a quick scan first looks for a drain
+/// that returned two elements in the wrong order. `name` is the collection's name in error
+/// messages.
 pub(super) fn check_order(
     collection: Collection,
     steps: &[CollectionStep<'_>],

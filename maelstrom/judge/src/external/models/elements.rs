@@ -13,7 +13,8 @@ use super::collection::CollectionOp;
 use super::operations::Attempt;
 use crate::edn::Value;
 
-/// One addition or removal, paired with the operation (`Attempt`) in the history that performed it.
+/// One addition or removal, paired with the operation that performed it. An `Attempt` is an
+/// operation in the history.
 pub(super) type CollectionStep<'a> = (CollectionOp, &'a Attempt);
 
 /// An element, with the operations that added and removed it.
@@ -41,7 +42,7 @@ impl Element<'_> {
     }
 }
 
-/// The elements of a collection, and the removals that are not known to have removed an element.
+/// The elements of a collection, plus the removals that returned no element.
 pub(super) struct Elements<'a> {
     pub all: Vec<Element<'a>>,
     /// The removals that found the collection empty.
@@ -105,8 +106,9 @@ impl<'a> Elements<'a> {
         if self.indeterminate_removals.is_empty() {
             return true;
         }
-        // If a later removal finds the collection empty, its completion is another deadline for the
-        // element.
+        // Suppose that a removal starts after the element was added, and finds the collection
+        // empty. The element must be gone before that removal completes. This gives the element
+        // another deadline.
         let next_found_empty_at = |element: &Element<'_>| {
             let is_later = |removal: &&&Attempt| removal.invoked > element.present_from();
             let completion_times = self
@@ -137,9 +139,9 @@ impl<'a> Elements<'a> {
         are_deadlines_met
     }
 
-    /// Looks for a removal that found the collection empty, although the collection certainly held
-    /// an element during the whole removal. `name` is the word for the collection in the
-    /// explanation, such as `queue`.
+    /// Looks for a removal that found the collection empty, although the collection was certainly
+    /// nonempty during the whole removal. `name` is the kind of collection, such as `queue`, and
+    /// appears in the explanation.
     pub(super) fn find_false_empty_result(&self, name: &str) -> Option<CheckResult> {
         let was_certainly_present =
             |element: &&Element<'_>| element.present_from() < element.present_until();
@@ -161,8 +163,9 @@ impl<'a> Elements<'a> {
                 continue;
             };
             if *period_end > end {
-                // Shorten the proof. Keep only the elements that were present during
-                // `empty_removal` and that stayed longer than all earlier elements.
+                // The elements in `group` prove that the collection was nonempty, but not all of
+                // them are needed. Keep an element only if it was present during `empty_removal`
+                // and outlasted every element before it in the group.
                 let mut latest_removal = 0;
                 let mut proof = group.clone();
                 proof.retain(|element| {
@@ -188,8 +191,8 @@ impl<'a> Elements<'a> {
 }
 
 /// Splits the elements into groups, one for each period in which the collection was certainly
-/// nonempty. Between two periods, the collection may have been empty. Returns pairs of a period's
-/// end time and its group.
+/// nonempty. Between two periods, the collection may have been empty. Returns one
+/// `(end time, elements)` pair per period.
 pub(super) fn split_where_empty<'a>(
     mut elements: Vec<Element<'a>>,
 ) -> Vec<(usize, Vec<Element<'a>>)> {
@@ -243,7 +246,7 @@ fn record_removal<'a>(
     Ok(())
 }
 
-/// Builds the result for a violation. The proof in the result lists `operation`, and the operations
+/// Builds the result for a violation. As proof, the result cites `operation` and the operations
 /// that added and removed `elements`.
 pub(super) fn violation_with_proof<'a>(
     anomaly: &str,

@@ -7,8 +7,9 @@
 //! invalid under every consistency model. If there is one, either the assumption is wrong or the
 //! history is invalid.
 //!
-//! The test takes one pass and needs no checker. The [`questions`](super::questions) module finds
-//! fields that might be part of the key, and this test is conclusive for most of them.
+//! The [`questions`](super::questions) module finds fields that might be part of the key, and runs
+//! this test on them. For most such fields, the test makes a full consistency check unnecessary.
+//! The test is much cheaper, because it only scans the history.
 
 use foldhash::HashSet;
 
@@ -30,14 +31,15 @@ const MODELS_THAT_RETURN_WRITTEN_VALUES: [&str; 6] = [
     "stack",
 ];
 
-/// Returns `cell`, or `None` if it refers to a list. A cell is a handle to a value. Lists cannot be
-/// compared by their cells, because equal lists may have different cells.
+/// Returns `cell` unchanged, or `None` if it refers to a list. A *cell* is a handle to a value.
+/// This module compares values by comparing their cells. That does not work for lists, because
+/// equal lists may have different cells.
 fn non_list_cell(cell: Cell, cells: &Cells) -> Option<Cell> {
     cells.as_seq(cell).is_none().then_some(cell)
 }
 
-/// Returns whether `object` (such as a register or a queue) would have a cross-key read if a field
-/// were part of the key. `field_name` is the interned name of that field, and `initial` is the
+/// Returns whether `object` (such as a register or a queue) has a cross-key read, assuming that the
+/// field `field_name` is part of the key. `field_name` is an interned string, and `initial` is the
 /// object's initial value. Returns `None` if the answer cannot be determined.
 pub(super) fn has_cross_key_read_in_object(
     object: &Object<'_>,
@@ -48,6 +50,7 @@ pub(super) fn has_cross_key_read_in_object(
     if !MODELS_THAT_RETURN_WRITTEN_VALUES.contains(&model) {
         return None;
     }
+    // The transcript holds the parsed entries of the history file.
     let transcript = &object.objects.transcript;
     let cells = &transcript.cells;
     let field_value = |call: &Call| {
@@ -87,9 +90,9 @@ pub(super) fn has_cross_key_read_in_object(
     Some(false)
 }
 
-/// Returns whether any transaction would have a cross-key read if a field were part of the key.
-/// `field_name` is the interned name of that field. Returns `None` if some micro-operation does not
-/// have the form `[function key value]`.
+/// Returns whether any transaction has a cross-key read, assuming that the field `field_name` is
+/// part of the key. `field_name` is an interned string. Returns `None` if some micro-operation does
+/// not have the form `[function key value]`.
 ///
 /// `operations` yields the invocation and the completion of each transaction. `write_name` is the
 /// name of the write micro-operation: `w` or `append`.
@@ -117,6 +120,7 @@ pub(super) fn has_cross_key_read_in_transactions<'t>(
                 return None;
             };
             let key = non_list_cell(key, cells)?;
+            // `step_name` normalizes the name of a micro-operation. For example, `put` becomes `w`.
             if step_name(
                 transcript.dialect.map_operation(cells.as_name(function)?),
                 write_name,
@@ -124,6 +128,7 @@ pub(super) fn has_cross_key_read_in_transactions<'t>(
             {
                 written_values.insert([field_value, key, non_list_cell(value, cells)?]);
             } else if is_ok {
+                // If the read returned a list, test only its last element.
                 let last_element = cells.as_seq(value).map_or(Some(&value), <[Cell]>::last);
                 read_values.extend(last_element.map(|value| [field_value, key, *value]));
             }

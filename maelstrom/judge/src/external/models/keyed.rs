@@ -1,5 +1,5 @@
-//! Checks each object separately. Every key in a history identifies one *object*, such as a register or a queue. A
-//! history is linearizable if and only if the history of each object is linearizable (Herlihy and Wing, 1990).
+//! Splits a history by key, and checks each part separately. Every key identifies one *object*, such as a register or a
+//! queue. A history is linearizable if and only if the history of each object is linearizable (Herlihy and Wing, 1990).
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -123,8 +123,8 @@ fn prefix_with_key(key: &Value, text: &str) -> String {
     }
 }
 
-/// Returns the results of one object as EDN. The register checker wraps its results in a map, as in
-/// `{:results {KEY RESULTS}}`. This function returns only the inner `RESULTS`.
+/// Returns the results of one object as EDN. If the object is a register, its checker wraps the results in a map, as in
+/// `{:results {KEY RESULTS}}`. In that case, this function returns only the inner `RESULTS`.
 fn object_results(key: &Value, analysis: &KeyAnalysis) -> Value {
     let results = analysis.to_edn();
     let nested_results = results

@@ -5,8 +5,8 @@ use super::{Options, unknown_operation_result};
 use crate::check::{Analysis, log};
 use crate::history::{History, Kind};
 
-/// Checks the history. The checker assumes that the history ends with polls that read every log to
-/// its end. An acknowledged message therefore counts as lost if no poll returned it.
+/// Checks the history. The checker assumes that the final polls in the history read every log
+/// completely. An acknowledged message therefore counts as lost if no poll returned it.
 pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     let is_send_poll_or_txn = |f: &str| ["send", "poll", "txn"].contains(&f);
     let is_known = |f: &str| {
@@ -29,7 +29,8 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
             "no send or poll succeeded, so nothing was tested",
         ));
     }
-    // Where Jepsen's checker deviates from its own anomaly definitions, follow the definitions.
+    // Jepsen's checker sometimes deviates from Jepsen's own definitions of the anomalies.
+    // `Rules::Definition` follows the definitions.
     let analysis = Box::new(log::check_with_rules(history, log::Rules::Definition));
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
     let note = "the history was assumed to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";

@@ -1,5 +1,5 @@
-//! Checks a history from any source against a named model. A *model* specifies how a data type
-//! behaves. Examples are `register`, `queue` and `list-append`.
+//! Checks a history against a named model. The history may come from any tool. A *model* specifies
+//! how a data type behaves. Examples are `register`, `queue` and `list-append`.
 //!
 //! The verdict depends only on whether the model could have produced the history's responses.
 //! Failure rates and latencies do not matter. [`MODELS`] lists the models, and
@@ -76,8 +76,8 @@ pub struct NamedModel {
     pub aliases: &'static [&'static str],
     /// A short description.
     pub summary: &'static str,
-    /// The operations that the model defines, with their aliases. Empty for the models of
-    /// transactions and logs.
+    /// The operations that the model defines, with their aliases. The list is empty if the model
+    /// describes transactions or logs.
     functions: &'static [Function],
     checker: Checker,
 }
@@ -92,8 +92,8 @@ type HistoryChecker = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 enum Checker {
     /// Checks a history of objects, such as registers or queues. The `ObjectChecker` checks each
     /// object separately. The optional `MultiObjectChecker` handles consistency models that are
-    /// weaker than linearizability. It searches for a single order of the operations on all
-    /// objects, and that order need not respect real time.
+    /// weaker than linearizability. It searches for one total order of all operations, across all
+    /// objects. That order need not respect real time.
     Objects(ObjectChecker, Option<MultiObjectChecker>),
     /// Checks all operations together.
     EntireHistory(HistoryChecker),
@@ -147,17 +147,17 @@ pub struct Options<'a> {
     pub overdrafts: bool,
     /// Where the history records its keys. If `None`, this is inferred from the history.
     pub keys: Option<Keys>,
-    /// Whether an increment returns the counter's total. If false, an increment only echoes its
-    /// argument. If `None`, this is inferred from the history.
+    /// Whether an increment returns the counter's value (the sum of all increments). If false, an
+    /// increment only echoes its argument. If `None`, this is inferred from the history.
     pub increments_return_sums: Option<bool>,
     /// The kind of value that a compare-and-set returns. This does not apply to a response that is
     /// a success flag or an echo of the argument. If `None`, the kind is inferred from the history.
     pub cas_returns: Option<CasReturns>,
-    /// Whether a read may return a number as a string, such as `"1"` for 1. Even if this is false,
-    /// a JSON history is read that way as long as no client wrote a string or a list.
+    /// Whether a read may return a number as a string, such as `"1"` for 1. A JSON history allows
+    /// this regardless of the option, provided that no client wrote a string or a list.
     pub numbers_as_text: bool,
-    /// Whether to forbid inferring options from the history. If true, the verdict is unknown
-    /// whenever a necessary option is missing.
+    /// If true, no option is inferred from the history, and the verdict is unknown whenever a
+    /// necessary option is missing.
     pub strict: bool,
     /// Whether the result for a valid key may be just a verdict, without details. This speeds up
     /// the check of a long history.
@@ -165,13 +165,13 @@ pub struct Options<'a> {
     /// A callback that receives each key's verdict as soon as the verdict is known. Only models
     /// with keys call it.
     pub on_key: Option<OnKey<'a>>,
-    /// A callback that runs just before a long search for a commit order of transactions. At that
-    /// point, the check has found no anomaly. If the caller times out during the search, it can
-    /// report the history as valid, with the caveat [`NOT_RULED_OUT`].
+    /// A callback that runs just before the check starts a long search for a valid order of the
+    /// transactions. The check has found no anomaly so far. If the caller times out during the
+    /// search, it can therefore report the history as valid, with the caveat [`NOT_RULED_OUT`].
     pub on_search: Option<&'a dyn Fn()>,
 }
 
-/// The subset of the options that the checker threads share.
+/// The options that are shared with the checker threads.
 struct Settings {
     /// Whether only the final reads have to be correct.
     is_eventual: bool,
@@ -242,17 +242,19 @@ impl NamedModel {
             }
         }
         let questions = questions::find_questions(self, transcript, options);
-        // An unrecognized field can raise a *question*: does the field have a certain meaning? On a
-        // timeout, the caller reports the partial result that it got from the progress callbacks.
-        // Disable a callback if the answer to a question could overturn that result.
+        // Each *question* asks about an unrecognized field, for example whether the field is a key.
+        // The answer may change the verdict.
+        //
+        // If the caller times out, it reports the partial result that it got from `on_key` and
+        // `on_search`. Disable these callbacks if an answer could overturn that result.
         let open_questions = || {
             questions
                 .iter()
                 .filter(|question| question.impact != Impact::Remark)
         };
         let options = &Options {
-            // Keep `on_key` only if, for every question, a "yes" would also make the history
-            // invalid.
+            // `on_key` lets the caller report an invalid history. That is safe if the history would
+            // remain invalid after a "yes" to any question.
             on_key: options
                 .on_key
                 .filter(|_| open_questions().all(|question| question.implies_invalid)),
@@ -268,8 +270,8 @@ impl NamedModel {
     }
 
     /// Returns the `eddy check` options that specify how to read a transcript. The options are
-    /// quoted for a shell. They describe the transcript's *dialect* (the conventions of its file),
-    /// and every setting that was missing from `options` and had to be inferred.
+    /// quoted for a shell. They describe the conventions of the transcript's file (its *dialect*).
+    /// They also include every setting that had to be inferred because `options` lacks it.
     pub fn dialect(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<String> {
         let cli_options = self.cli_options(transcript, options).into_iter();
         cli_options.map(|cli_option| cli_option.option).collect()
@@ -297,9 +299,11 @@ impl NamedModel {
     }
 
     /// Checks a transcript that may contain ties. In a *tie*, one operation ends at exactly the
-    /// time when another begins, so the order of the two was guessed when the file was read. The
-    /// verdict is therefore invalid only if the history is also invalid with the tied operations
-    /// treated as concurrent.
+    /// time when another begins, so the order of the two was guessed when the file was read.
+    ///
+    /// A wrong guess could cause an invalid verdict. After an invalid verdict, the check is
+    /// therefore repeated with the tied operations treated as concurrent. The invalid verdict
+    /// stands if the second check confirms it, and becomes unknown otherwise.
     fn check_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let Some(line) = transcript
             .first_ambiguous_tie
@@ -330,8 +334,9 @@ impl NamedModel {
     fn run_checker(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let mut notes = transcript.notes().to_vec();
         let mut unknown_response_hint = transcript.unknown_response_hint.clone();
-        // Disable `on_search` if a response could not be interpreted. After `on_search`, a caller
-        // that times out would report the history as valid.
+        // If a response could not be interpreted, the history must not be reported as valid.
+        // Disable `on_search` in that case, because it lets the caller report a valid history on a
+        // timeout.
         let options = &Options {
             on_search: options
                 .on_search

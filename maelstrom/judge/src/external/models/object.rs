@@ -15,8 +15,8 @@ use crate::edn::Value;
 /// seconds. It also takes a few hundred megabytes of memory, assuming that states are small.
 const SEARCH_BUDGET: usize = 2_000_000;
 
-/// The number of configurations that a search may visit per call in the history. The budget never
-/// falls below [`SEARCH_BUDGET`], so this value matters only for long histories.
+/// Long histories get a larger budget. The search may visit this many configurations per call, or
+/// [`SEARCH_BUDGET`] in total, whichever is more.
 const SEARCH_BUDGET_PER_CALL: usize = 10;
 
 /// When a call cannot be linearized, the explanation describes the states that the object could
@@ -37,13 +37,14 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
         1
     }
 
-    /// Splits each attempt into atomic steps, and pairs each step with its attempt. An *attempt* is
+    /// Splits each attempt into atomic steps, and returns `(step, attempt)` pairs. An *attempt* is
     /// an operation that took effect or may have taken effect. By default, each attempt is one
     /// step.
     ///
     /// # Errors
     ///
-    /// If the model cannot parse an operation's value, returns a result whose verdict is unknown.
+    /// Fails if the model cannot parse an operation's value. The error is a `CheckResult` with the
+    /// verdict "unknown".
     fn steps<'a>(
         &self,
         attempts: &'a [Attempt],
@@ -74,8 +75,8 @@ pub(super) fn check(model: &impl Sequential, object: &Object<'_>) -> Box<dyn Ana
     Box::new(check_attempts(model, &object.attempts(), &name))
 }
 
-/// Like `check`, but takes the object's operations directly. Explanations refer to the object as
-/// `name`.
+/// Like `check`, but takes the object's operations directly. `name` identifies the object in
+/// explanations, for example `key 3`.
 pub(super) fn check_attempts<M: Sequential>(
     model: &M,
     attempts: &[Attempt],

@@ -1,10 +1,10 @@
 //! Groups the operations of a history file by the object that they act on. An object is, for
 //! example, a lock, a queue or one of many registers.
 //!
-//! A *transcript* is the parsed file, and a `Cell` is a compact handle for one of the transcript's
-//! values. A *function* is a kind of operation that the model defines, such as `read`. A `Call` is
-//! one operation of the history in *canonical form*, a representation that is the same for all file
-//! formats.
+//! A *transcript* is the parsed file, and a `Cell` is a compact handle to a value in the
+//! transcript. The data model defines several *functions* (kinds of operation), such as `read`. A
+//! `Call` is one operation of the history in *canonical form*, a representation that is the same
+//! for all file formats.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -29,30 +29,30 @@ pub(super) struct Objects<'t> {
     /// The key and the calls of each object, in order of appearance. A file without keys has a
     /// single object.
     calls: Vec<(Cell, Vec<Call>)>,
-    /// Notes for the user. Each note states an assumption about the file, and how to override that
-    /// assumption.
+    /// Notes for the user. Each note states an assumption about the file, and explains how to
+    /// override it.
     pub notes: Vec<String>,
-    /// The command-line options that would state the inferred settings explicitly. The list is
-    /// complete only if [`Options::strict`] is set.
+    /// The settings that were inferred from the file, expressed as command-line options. The list
+    /// is complete only if [`Options::strict`] is set.
     pub cli_options: Vec<CliOption>,
-    /// A message that asks the user what an unrecognized response means, and suggests command-line
-    /// options for declaring the meaning. `None` if all responses were recognized.
+    /// A message about an unrecognized response. It suggests command-line options with which the
+    /// user can declare what the response means. `None` if all responses were recognized.
     pub unknown_response_hint: Option<String>,
     /// Where the file records the key of each operation.
     pub keys: Keys,
     /// In a file with keys, the history index of the first operation that has no key. Such an
     /// operation belongs to no object.
     pub first_keyless_operation: Option<usize>,
-    /// Whether the file has an explicit "not found" response for reads.
+    /// Whether reads in this file report a missing value with an explicit "not found" response.
     pub has_explicit_not_found: bool,
 }
 
-/// The operations of a file. Each operation pairs an invocation with its completion, and is matched
-/// to a function of the model.
+/// The operations of a file. Each operation consists of an invocation, its completion, and the
+/// matching function of the model.
 pub(super) struct PairedOperations {
     pub functions: &'static [Function],
-    /// For each operation, the transcript positions of its invocation and completion, and the index
-    /// of its function in `functions`.
+    /// One `([invocation, completion], function)` tuple per operation. `invocation` and
+    /// `completion` are positions in the transcript, and `function` is an index into `functions`.
     operations: Vec<([u32; 2], u8)>,
     /// The `--operation` options that map the file's operation names to the model's functions.
     cli_options: Vec<CliOption>,
@@ -81,8 +81,8 @@ impl OperationPair<'_> {
         }
     }
 
-    /// Returns whether the operation's only value is its response. Some files record just one value
-    /// per operation, which can be either the argument or the response.
+    /// Returns whether the operation has just one value, and that value is a response. Some files
+    /// record only one value per operation, which can be either the argument or the response.
     pub fn is_value_a_response(&self, transcript: &Transcript) -> bool {
         let is_recognized_response = || {
             let value = transcript.cells.value(self.invocation.value);
@@ -101,7 +101,7 @@ impl PairedOperations {
     ) -> Result<PairedOperations, Box<dyn Analysis>> {
         // For each invocation, `counterparts` holds the position of its completion.
         let (counterparts, is_well_formed) = transcript.pairs();
-        // Maps the ID of each interned operation name to the index of the model's function.
+        // Maps each operation name (by its interned ID) to an index into `model.functions`.
         let mut function_cache: Vec<Option<u8>> = Vec::new();
         let mut function_index_of = |entry: &Entry| {
             let name = entry.function as usize;
@@ -127,7 +127,7 @@ impl PairedOperations {
         if !is_well_formed || !all_functions_match {
             let well_formed = transcript.to_history().well_formed();
             return Err(Box::new(
-                well_formed.expect_err("some completion does not fit its invocation"),
+                well_formed.expect_err("some completion does not match its invocation"),
             ));
         }
         let cli_options = (0..).zip(function_cache).filter_map(|(name, function)| {
@@ -217,8 +217,9 @@ impl<'t> Objects<'t> {
             conventions: &conventions,
         };
         let (mut calls, mut first_keyless_operation) = (Vec::new(), None);
-        // The index and key of each object whose key is composite. A composite key has an outer
-        // part in a separate field, and an inner part in the operation's value.
+        // An `(index, key)` pair for each object that has a composite key. Such a key has two
+        // parts: the outer part is in a field of its own, and the inner part is in the operation's
+        // value.
         let mut objects_with_composite_keys = Vec::new();
         let (mut index_by_cell, mut index_by_value) = (HashMap::default(), BTreeMap::new());
         for pair in paired_operations.pairs(&transcript) {
@@ -338,8 +339,7 @@ impl Object<'_> {
         self.history_with_mapped_values(|value| value)
     }
 
-    /// Returns all operations on the object in canonical form, and applies `map_value` to each
-    /// operation's value.
+    /// Like `history`, but applies `map_value` to each operation's value.
     pub fn history_with_mapped_values(&self, map_value: impl Fn(Value) -> Value) -> History {
         let (transcript, functions) = (&self.objects.transcript, self.objects.functions);
         let mut entries = Vec::with_capacity(2 * self.calls.len());
@@ -368,7 +368,7 @@ impl Object<'_> {
     }
 }
 
-/// Looks up an entry's function in the model, and returns the function's index.
+/// Returns the index in `model.functions` of the function that `entry` calls.
 fn find_function_index(
     entry: &Entry,
     transcript: &Transcript,

@@ -1,6 +1,6 @@
 //! Defines `Function` and `Attempt`. A *model* is the specification of a data type, such as a
-//! register or a queue. A `Function` is something that the model offers, such as `read` or `write`.
-//! An `Attempt` is one call to such a function in a history.
+//! register or a queue. Each model has a set of functions, such as `read` and `write`. An `Attempt`
+//! is one call to such a function in a history.
 
 use crate::edn::{Value, normalize_name};
 use crate::history::Process;
@@ -56,8 +56,8 @@ pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
     })
 }
 
-/// An operation in a history that either took effect or is *indeterminate* (may or may not have
-/// taken effect).
+/// An operation in a history. It either took effect or is *indeterminate*, which means that it may
+/// or may not have taken effect.
 #[derive(Clone, Debug)]
 pub(super) struct Attempt {
     /// The canonical name of the function.

@@ -1,7 +1,7 @@
 //! Examines the unrecognized fields in a history file, and finds those that seem to hold keys,
 //! outcomes or values. This is the last step in inferring the file's format.
 //!
-//! Such a field is not assumed to have the suspected meaning. Instead, this module creates a
+//! This module does not assume that its guess about a field is right. Instead, it creates a
 //! `Question` about the field. Module [`ambiguity`](super::ambiguity) shows the question to the
 //! user if the verdict depends on the field's meaning. This module itself runs no checker.
 //!
@@ -24,7 +24,8 @@ use crate::history::Kind;
 /// can be a status field only if it holds at most this many distinct words.
 const MAX_STATUS_WORDS: usize = 8;
 
-/// A history with at most this many operations could plausibly use a different key for each one.
+/// A history counts as *short* if it has at most this many operations. In a short history, it is
+/// plausible that every operation uses a different key.
 const MAX_SHORT_HISTORY_OPERATIONS: usize = 8;
 
 /// A meaning that a field may have.
@@ -33,7 +34,7 @@ pub(super) struct CandidateMeaning {
     pub field: Field,
     /// The name of this meaning in the command-line option `--field`.
     name: &'static str,
-    /// The phrase that follows "if the field x" in a message, such as "is a key".
+    /// A phrase such as "is a key". Messages to the user put it after the words "if the field x".
     pub description: &'static str,
 }
 
@@ -58,12 +59,12 @@ const AS_KEY: CandidateMeaning = meaning(Field::Key, "key", "is a key");
 /// The verdicts that could change if a field turns out to have the suspected meaning.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Impact {
-    /// The verdict could change, whether it is valid or invalid.
+    /// Both a valid and an invalid verdict could change.
     Any,
-    /// An invalid verdict could change, but a valid verdict stands.
+    /// Only an invalid verdict could change.
     Invalid,
-    /// Every verdict stands. If the verdict is invalid, the question is still shown, but only as a
-    /// remark.
+    /// The question never changes the verdict. It is only shown as a remark after an invalid
+    /// verdict.
     Remark,
 }
 
@@ -75,8 +76,8 @@ pub(super) struct Question {
     pub impact: Impact,
     /// The command-line options with which the user can give the field this meaning.
     pub suggested_options: String,
-    /// Where each operation's key is stored (in a field, in the value, or nowhere), assuming that
-    /// the field has this meaning. `None` leaves the location to be inferred.
+    /// Where each operation's key is stored, assuming that the guessed `meaning` is right. If this
+    /// is `None`, the location is inferred.
     pub keys: Option<Keys>,
     /// Whether giving the field this meaning is certain to make the history invalid.
     pub implies_invalid: bool,
@@ -118,7 +119,7 @@ pub(super) fn find_questions(
         .collect()
 }
 
-/// An unrecognized field, with the history in which it appears.
+/// An unrecognized field, and the history that contains it.
 struct UnknownField<'t> {
     model: &'t NamedModel,
     transcript: &'t Transcript,
@@ -144,8 +145,8 @@ impl<'t> UnknownField<'t> {
             let may_be_key = is_in_every_invocation && options.keys != Some(Keys::None);
             Some((AS_KEY, may_be_key.then(|| self.impact_as_key())??))
         };
-        // A Jepsen history already records each outcome in `:type`. Another field that looks like
-        // an outcome therefore gets only a remark.
+        // A Jepsen history already records each outcome in `:type`. If another field also looks
+        // like an outcome, the question about it is only a remark.
         let outcome_impact = |impact| {
             if self.transcript.is_jepsen_format() {
                 Impact::Remark
@@ -192,9 +193,9 @@ impl<'t> UnknownField<'t> {
         }
     }
 
-    /// Returns the question about this field, if there is one. The closure `objects` splits the
-    /// history by *object* (such as a register or a queue), using only the keys that are already
-    /// known.
+    /// Returns the question about this field, if there is one. The closure `objects` returns the
+    /// history's operations, grouped by *object* (such as a register or a queue). The grouping uses
+    /// only the keys that are already known.
     fn question(
         &self,
         options: &Options<'_>,
@@ -213,8 +214,8 @@ impl<'t> UnknownField<'t> {
         if meaning.field != Field::Key {
             return Some(question);
         }
-        // Assume that the field is part of the key, and look for a *cross-key read*: a read of a
-        // value that was never written under the read's own key. Such a read is always invalid.
+        // Assume that the field is part of the key, and look for a *cross-key read*. Such a read
+        // returns a value that was never written to its key, which is always invalid.
         if let Checker::Transactions(write_name, _) = self.model.checker {
             question.implies_invalid = key_evidence::has_cross_key_read_in_transactions(
                 self.transcript,
@@ -251,8 +252,8 @@ impl<'t> UnknownField<'t> {
     }
 
     /// Returns whether the field could be a success flag. Such a flag must be false for at least
-    /// one update, and must never be false for a read. A flag that marks reads as failed would
-    /// remove them from the check, and nearly any history is valid without its reads.
+    /// one update, and must never be false for a read. The checker ignores failed reads, so a flag
+    /// that marks reads as failed could make nearly any history look valid.
     fn may_be_success_flag(&self) -> bool {
         let operations_marked_false = || {
             self.ok_operations()
@@ -263,8 +264,8 @@ impl<'t> UnknownField<'t> {
                 .all(|(_, completion)| self.role(completion) != Some(Role::Query))
     }
 
-    /// Returns whether all values are missing: no operation has a value, although the model needs
-    /// values. Only a lock model needs no values.
+    /// Returns true if no operation has a value. Always returns false for a lock model, because
+    /// lock operations need no values.
     fn lacks_all_values(&self) -> bool {
         let mut functions = self.model.functions.iter();
         let mut entries = self
@@ -275,7 +276,7 @@ impl<'t> UnknownField<'t> {
     }
 
     /// Returns whether the field may hold the operations' answers. At least one read must have the
-    /// field, and a completion that has the field must not have an answer elsewhere.
+    /// field. In addition, no completion may have both this field and an answer in another field.
     fn may_hold_answers(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
@@ -350,8 +351,9 @@ impl<'t> UnknownField<'t> {
     /// not look like a key.
     ///
     /// A field looks like a key if it has several distinct values and some value occurs more than
-    /// once. Strings that never repeat are more likely to be request IDs. For a field of such
-    /// strings, the result is `Impact::Remark` in a short history, and `None` in a longer one.
+    /// once. If a field holds a different string in every operation, the strings are probably
+    /// request IDs rather than keys. The result is then `Impact::Remark` for a short history, and
+    /// `None` for a longer one.
     fn impact_as_key(&self) -> Option<Impact> {
         let values = || {
             self.operations()
@@ -380,9 +382,9 @@ impl<'t> UnknownField<'t> {
         if !has_varying_values || !self.has_repeated_values() {
             return (has_varying_values && is_short_history_of_strings()).then_some(Impact::Remark);
         }
-        // The field is unlikely to be a key if the operations are transactions, because their
-        // micro-operations already have keys. The same is true if the field looks like a sequence
-        // number. In both cases, ask about the field only if the history is invalid.
+        // The field is unlikely to be a key in two cases. Either the operations are transactions,
+        // whose micro-operations already have keys, or the field looks like a sequence number. In
+        // both cases, ask about the field only if the history is invalid.
         let is_unlikely_key =
             matches!(self.model.checker, Checker::Transactions(..)) || self.is_sequence_number();
         Some(if is_unlikely_key {
@@ -393,7 +395,8 @@ impl<'t> UnknownField<'t> {
     }
 
     /// Returns the role of an entry's function, such as `Query` for a read. Returns `None` if the
-    /// model does not list the function, as with the models for transactions and logs.
+    /// model does not list the function. For example, this happens with the models for transactions
+    /// and logs.
     fn role(&self, entry: &Entry) -> Option<Role> {
         let functions = self.model.functions;
         Some(

@@ -2,9 +2,9 @@
 //! enqueued twice. Every violation then involves just two elements (Henzinger, Sezgin and
 //! Vafeiadis, "Aspect-oriented linearizability proofs", 2013).
 //!
-//! Times are history indices. An element is certainly in the queue from `present_from` (its enqueue
-//! completes) to `present_until` (its dequeue is invoked). It is certainly gone at `absent_from`
-//! (its dequeue completes).
+//! Times are history indices. An element is certainly in the queue from `present_from` (when its
+//! enqueue completes) until `present_until` (when its dequeue is invoked). It is certainly gone at
+//! `absent_from` (when its dequeue completes).
 
 use super::check_result::CheckResult;
 use super::elements::{Element, violation_with_proof};
@@ -19,7 +19,7 @@ pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>
         .map(|element| (element.addition.invoked, element.absent_from()));
     let mut lifetimes: Vec<(usize, usize)> = lifetimes.collect();
     lifetimes.sort();
-    // Replace each element's removal time with the minimum over that element and all later ones.
+    // Compute the suffix minimum: entry `i` gets the earliest removal time in `lifetimes[i..]`.
     for i in (1..lifetimes.len()).rev() {
         lifetimes[i - 1].1 = lifetimes[i - 1].1.min(lifetimes[i].1);
     }
@@ -40,8 +40,8 @@ pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
     by_enqueue_end.sort_by_key(Element::present_from);
     by_enqueue_start.sort_by_key(|element| element.addition.invoked);
     let mut by_enqueue_end = by_enqueue_end.into_iter().peekable();
-    // Among the elements that were certainly enqueued before `later`, this is the last to leave the
-    // queue.
+    // Of the elements that were certainly enqueued before the loop's current element (`later`),
+    // this one leaves the queue last.
     let mut last_removed: Option<Element<'_>> = None;
     for later in by_enqueue_start {
         let enqueue_start = later.addition.invoked;

@@ -1,5 +1,6 @@
-//! Checks registers. By default, a register starts out empty. If a history is valid only with a
-//! different initial value, the result suggests passing that value to `--initial`.
+//! Checks the histories of registers. By default, a register starts out empty. If a history is
+//! valid only with a different initial value, the result suggests passing that value to
+//! `--initial`.
 
 use foldhash::{HashMap, HashSet};
 
@@ -18,9 +19,11 @@ use crate::history::{History, Kind};
 /// Checks the history of one register.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     // With `strict_nil`, a read of `nil` means that the register was empty. Without it, such a read
-    // is valid in every state.
+    // is valid in every state. `strict_nil` is implied if the history file has an explicit "not
+    // found" response for reads.
     let strict_nil = settings.strict_nil || object.objects.has_explicit_not_found;
-    // If the caller needs no details about valid registers, try the fast path first.
+    // The fast path reports no details about a valid register, so use it only if the caller needs
+    // just the verdict.
     if settings.verdicts_only
         && settings.initial.is_nil()
         && is_certainly_linearizable(object, strict_nil)

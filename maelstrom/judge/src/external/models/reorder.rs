@@ -6,8 +6,8 @@
 //! has none.
 //!
 //! The search is depth-first. It *places* one operation at a time by appending the operation to the
-//! order. Operations that completed earlier are tried first. The search never continues twice from
-//! the same set of placed operations with the same object states.
+//! order. Operations that completed earlier are tried first. The search backtracks if it has
+//! already seen the same combination of placed operations and object states.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, Hash};
@@ -21,13 +21,13 @@ use super::objects::Objects;
 use super::operations::{Attempt, truncate_for_display};
 use crate::check::Verdict;
 
-/// The work budget of a search. Considering one operation costs one unit, and so does copying one
-/// element of an object's state. A search that uses the whole budget takes a few seconds and a few
-/// hundred megabytes.
+/// The work budget of a search. The search spends one unit for each operation that it examines, and
+/// one unit for each element that it copies from an object's state. A search that uses the whole
+/// budget takes a few seconds and a few hundred megabytes.
 const SEARCH_BUDGET: usize = 10_000_000;
 
-/// The additional budget for each `Step` in the history. It ensures that the search can finish a
-/// long history if little backtracking is needed.
+/// The additional budget for each `Step` in the history. Without it, a long history could exhaust
+/// the budget even with little backtracking.
 const SEARCH_BUDGET_PER_STEP: usize = 20;
 
 /// The constraint on the order of operations.
@@ -44,9 +44,9 @@ pub(super) enum OrderRequirement {
 /// every other operation is a single step.
 struct Step<'a, Op> {
     object: usize,
-    /// The step as the model represents it.
+    /// The model's representation of the step.
     op: Op,
-    /// The operation in the history that the step belongs to.
+    /// The history operation that contains this step.
     attempt: &'a Attempt,
 }
 
@@ -77,8 +77,8 @@ pub(super) fn check<M: Sequential>(
         }));
     }
     let budget = SEARCH_BUDGET + SEARCH_BUDGET_PER_STEP * steps.len();
-    // Search each object alone first. That finds most violations, and explains them with fewer
-    // operations than a search of all objects would.
+    // First, search each object separately. These searches find most violations, and their
+    // counterexamples have fewer operations than those of a combined search.
     let (mut remaining_budget, mut undecided_result) = (budget, None);
     for object_steps in steps.chunk_by(|a, b| a.object == b.object) {
         let result = Search::new(model, object_steps, order).run(objects, &mut remaining_budget);
@@ -98,8 +98,8 @@ pub(super) fn check<M: Sequential>(
     Search::new(model, &steps, order).run(objects, &mut remaining_budget)
 }
 
-/// A candidate for the next step, with the state that its object has after the step. The fields are
-/// indices into `Search::steps` and `Search::states`.
+/// A step that could be placed next, and the resulting state of its object. The fields are indices
+/// into `Search::steps` and `Search::states`.
 #[derive(Clone, Copy)]
 struct Move {
     step: usize,
@@ -111,8 +111,7 @@ struct PlacedStep {
     step: usize,
     /// The index of the state that the step's object had before the step.
     previous_state: usize,
-    /// The other moves that could take this step's place and have not been tried yet. They are
-    /// tried from last to first.
+    /// The untried moves that could replace this step. The search tries them from last to first.
     alternatives: Vec<Move>,
 }
 
@@ -138,8 +137,8 @@ struct Search<'a, M: Sequential> {
     /// Maps each object to the index of its current state. An object without an entry is in the
     /// initial state, which has index 0.
     current_states: BTreeMap<usize, usize>,
-    /// A hash of the set of placed steps and of the current states. The hash has 128 bits, so
-    /// collisions are negligible.
+    /// A hash that identifies the set of placed steps and the current object states. The hash has
+    /// 128 bits, so collisions are negligible.
     fingerprint: u128,
     visited_fingerprints: HashSet<u128>,
 }
@@ -159,7 +158,8 @@ impl<'a, M: Sequential> Search<'a, M> {
         let (mut successors, mut ready_steps) = (vec![Vec::new(); steps.len()], BTreeSet::new());
         let mut latest_step_by_session: BTreeMap<_, usize> = BTreeMap::new();
         for (step, Step { attempt, .. }) in steps.iter().enumerate() {
-            // With `OrderRequirement::Any`, the invocation index makes each operation a session of its own.
+            // With `OrderRequirement::Any`, the session ID includes the invocation's history index,
+            // so each operation is in a separate session.
             let session = (
                 attempt.process,
                 (order == OrderRequirement::Any).then_some(attempt.invoked),
@@ -275,8 +275,8 @@ impl<'a, M: Sequential> Search<'a, M> {
         self.unplaced_count += usize::from(self.steps[placed_step.step].attempt.result.is_some());
     }
 
-    /// Places an unplaced step, or reverts a placed step. Makes `state` the current state of the
-    /// step's object, and updates `ready_steps` and `fingerprint`.
+    /// Places `step` if it is unplaced, and removes it from the order otherwise. Makes `state` the
+    /// current state of the step's object, and updates `ready_steps` and `fingerprint`.
     fn toggle_step(&mut self, step: usize, state: usize) {
         for &step in self.successors[step].iter().chain([&step]) {
             let entry = (self.steps[step].attempt.returned, step);

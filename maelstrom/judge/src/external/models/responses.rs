@@ -7,11 +7,12 @@
 //!
 //! Terms used in this file:
 //!
-//! - An *answer* is a response. The identifiers and the command line use this word.
+//! - *Answer* is a synonym for response. It appears in identifiers and command-line options.
+//! - An *echo* is a response that repeats the operation's argument.
 //! - A *function* is a kind of operation, such as `read` or `cas`.
 //! - A *query* is a read, or a removal such as `dequeue`.
 //! - A meaning is *declared* if the user gave it in an option, and *inferred* otherwise.
-//! - A `Cell` is a compact handle for a value in the history file.
+//! - A `Transcript` is the parsed history file, and a `Cell` is a compact handle for a value in it.
 
 use std::borrow::Cow;
 
@@ -33,14 +34,14 @@ use crate::history::Kind;
 /// The meanings of the responses in a file.
 #[derive(Debug)]
 pub(super) struct ResponseMeanings {
-    /// One response classifier for each of the model's functions. The classifiers do not cover
-    /// responses to queries, which are in `results`.
+    /// One response classifier for each of the model's functions. Responses to queries are looked
+    /// up in `results` instead.
     pub classifiers: Vec<ResponseClassifier>,
     /// Maps a query response to the value that it represents, or to `None` if that value is
     /// unknown. Responses that are plain values have no entry.
     results: HashMap<Cell, Option<Cell>>,
-    /// Whether the file has an explicit marker, such as `"not found"`, for a read that found
-    /// nothing. Without such a marker, `nil` may also mean that the client did not record a result.
+    /// Whether the file explicitly marks reads that found nothing, for example with `"not found"`.
+    /// Without such a marker, `nil` may also mean that the client did not record a result.
     pub has_explicit_not_found: bool,
     /// The kind of data that a compare-and-set returns, if known.
     pub cas_returns: Option<CasReturns>,
@@ -54,10 +55,12 @@ pub(super) struct ResponseMeanings {
     pub unknown_response_hint: Option<String>,
 }
 
-/// Describes the values that clients wrote, so that they are not mistaken for status messages.
+/// The values that clients wrote. A response that matches one of these values is data, not a status
+/// message.
 #[derive(Debug, Default)]
 struct WrittenValues {
-    /// All written values except positive integers, which are never mistaken for status messages.
+    /// The written values. Positive integers are omitted, because they never look like status
+    /// messages.
     values: HashSet<Cell>,
     has_strings: bool,
     has_lists: bool,
@@ -68,8 +71,8 @@ struct WrittenValues {
 
 /// The meaning of a response to a query.
 enum QueryResponse {
-    /// A value that the response contains in another form, such as the string `"5"` for the number
-    /// `5`.
+    /// The response contains this value in another form. For example, the string `"5"` stands for
+    /// the number `5`.
     Value(Value),
     /// The query found nothing.
     NotFound,
@@ -149,7 +152,9 @@ impl ResponseMeanings {
                 _ if splitter.is_echo(&pair, answer) => classifier.record_echo(),
                 Role::Increment if is_number => {}
                 // The user specified what a compare-and-set returns, so a number is data. In
-                // particular, 0 and 1 do not stand for failure and success.
+                // particular, 0 and 1 do not stand for failure and success. Record the number as if
+                // it were an echo, because either response may be the store's way to report
+                // success.
                 Role::Cas
                     if is_number
                         && options.cas_returns.is_some()
@@ -171,8 +176,9 @@ impl ResponseMeanings {
             .iter()
             .any(ResponseClassifier::has_success_word)
         {
-            // At least one function reports success with a word such as `"OK"`. A compare-and-set
-            // presumably does the same, so its `nil` response may be a rejection.
+            // At least one function reports success with a word such as `"OK"`. A successful
+            // compare-and-set would presumably return such a word too, so a `nil` response may mean
+            // that the compare-and-set was rejected.
             let functions = paired_operations
                 .functions
                 .iter()
@@ -183,6 +189,8 @@ impl ResponseMeanings {
         }
         notes.extend(meanings.unchecked_data_note(&splitter, paired_operations));
         meanings.infer_cas_returns(&splitter, paired_operations, options);
+        // `nil` can be data if a compare-and-set returns the register's previous value (`Found`) or
+        // its resulting value (`Left`).
         meanings.cas_may_return_nil = !is_declared_for_cas(Cell::NIL)
             && matches!(
                 meanings.cas_returns,
@@ -211,7 +219,8 @@ impl ResponseMeanings {
             );
         }
         meanings.interpret_query_responses(transcript, &query_responses, &written_values, notes);
-        // A map is interpreted field by field, so each of its fields needs its own option.
+        // If a response is a map, it is interpreted field by field, so each field needs its own
+        // command-line option.
         for (cell, function) in query_responses.iter().filter(|_| options.strict) {
             let answer = transcript.cells.value(*cell);
             if answer.as_map().is_some() && meanings.results.contains_key(cell) {
@@ -228,8 +237,9 @@ impl ResponseMeanings {
         meanings
     }
 
-    /// Returns a note for the user if any update returned data, because no model checks such data.
-    /// For example, an append may return the previous value.
+    /// Returns a note to tell the user that the data returned by updates was not checked. For
+    /// example, an append may return the previous value, but no model checks that value. Returns
+    /// `None` if no update returned data.
     fn unchecked_data_note(
         &self,
         splitter: &OperationSplitter<'_>,
@@ -351,9 +361,9 @@ impl ResponseMeanings {
                 function.is_removal(),
                 transcript,
             ) else {
-                // No client wrote this value, so it may be an error message. The `get` of a string
-                // store is an exception: it returns concatenations of written values, so its
-                // responses often match no single write.
+                // No client wrote this value, so it may be an error message. The function `get` is
+                // an exception. In a store of strings, `get` returns concatenations of written
+                // values, so its responses often match no single write.
                 let may_be_error_message = declared_kind.is_none() && function.name != "get";
                 if may_be_error_message && answer.as_name().and_then(mentioned_outcome).is_some() {
                     self.results.insert(cell, None);
@@ -531,8 +541,9 @@ impl WrittenValues {
     /// Parses a string as a number, or a list of strings as a list of numbers. Data stores such as
     /// Redis return every value as a string.
     ///
-    /// Strings are parsed if the user asked for that. They are also parsed in a JSON file in which
-    /// clients wrote neither strings nor lists. In all other cases, the result is `None`.
+    /// Strings are parsed if the user passed `--numbers-as-text`. They are also parsed if the file
+    /// is JSON and clients wrote neither strings nor lists. In all other cases, the result is
+    /// `None`.
     fn parse_numeric_strings(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
         let number = |text: &Value| Value::integer(text.as_str()?);
         match answer.as_seq() {

@@ -101,7 +101,7 @@ impl Model for StringStore {
             (StringOp::Put(text) | StringOp::Append(text), StringOp::Get(result)) => {
                 result.contains(text.as_str())
             }
-            // Only a get can observe the effect of an unanswered operation.
+            // Only a `Get` can observe the effect of an unanswered operation.
             _ => false,
         }
     }
@@ -114,14 +114,15 @@ impl Sequential for StringStore {
             "append" => StringOp::Append(to_text(argument)),
             _ => match result {
                 Some(result) => StringOp::Get(to_text(result)),
-                // This get has no response, so it constrains nothing. The linearizability search
+                // This `Get` has no response, so it constrains nothing. The linearizability search
                 // skips it, and never looks at this placeholder string.
                 None => StringOp::Get(String::new()),
             },
         })
     }
 
-    /// Returns the cost of copying a state. Copying one `Value` costs 1.
+    /// Returns the size of a state, as an estimate of the cost of copying it. The unit is the size
+    /// of one `Value`.
     fn size(&self, state: &String) -> usize {
         1 + state.len() / size_of::<Value>()
     }
@@ -134,8 +135,8 @@ impl Sequential for StringStore {
 /// A register with compare-and-set.
 pub(super) struct Register {
     pub initial: Value,
-    /// If `true`, a read that returns `nil` means that the register was empty. If `false`, such a
-    /// read is legal in every state.
+    /// If `true`, a read may return `nil` only while the register is empty. If `false`, a read may
+    /// always return `nil`.
     pub strict_nil: bool,
 }
 

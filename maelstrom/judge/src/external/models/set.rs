@@ -1,8 +1,8 @@
 //! Checks histories of a grow-only set, in which each read returns the whole set.
 //!
-//! The set only grows, so its reads have only one possible order: from smallest to largest. Each
-//! read must contain all elements of the previous read. An element must have been added after the
-//! last read that lacks it, and before the first read that contains it.
+//! The set only grows, so its reads have only one possible order: from smallest to largest. In this
+//! order, each read must contain all elements of the previous read. An element must have been added
+//! after the last read that lacks it, and before the first read that contains it.
 //!
 //! These constraints sort all operations into a sequence of *layers*, which must take effect from
 //! lowest to highest. Layers of additions alternate with layers of identical reads. The history is
@@ -19,9 +19,9 @@ use super::operations::Attempt;
 use crate::check::{Analysis, set_full};
 use crate::edn::Value;
 
-/// Checks a history of `add` and `read` operations for linearizability, or for eventual consistency
-/// if `settings` requests that. Eventual consistency has only two requirements: a read may return
-/// only elements that were added, and no element may be lost in the end.
+/// Checks a history of `add` and `read` operations for linearizability. If `settings.is_eventual`
+/// is true, checks for eventual consistency instead, which has only two requirements: a read may
+/// return only elements that were added, and no element may be permanently lost.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     if !settings.is_eventual {
@@ -72,7 +72,7 @@ fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
 /// Identifies an element. Elements are numbered in order of first appearance.
 type ElementId = u32;
 
-/// A read and the sorted IDs of the elements that it returned.
+/// A read operation, with the sorted IDs of the elements that it returned.
 struct Read<'h> {
     attempt: &'h Attempt,
     element_ids: Vec<ElementId>,
@@ -143,14 +143,14 @@ pub(super) fn elements(value: &Value) -> Option<Vec<&Value>> {
 struct LayeredOperation<'h> {
     layer: usize,
     attempt: &'h Attempt,
-    /// Whether this operation adds an element that an earlier operation also added. Only the first
-    /// addition of an element has to take effect before the higher layers.
+    /// Whether this operation adds an element that an earlier operation also added. A repeated
+    /// addition does not change the set, so the higher layers do not have to wait for it.
     is_repeated_add: bool,
 }
 
 /// Assigns operations to layers. Reads with the same elements share an even-numbered layer. An
-/// addition goes on the odd-numbered layer just below the first read that returns its element. If
-/// no read returns the element, the addition goes on the top layer.
+/// addition goes on the odd-numbered layer just below the smallest read that contains the added
+/// element. If no read contains the element, the addition goes on the top layer.
 ///
 /// `reads` must be sorted by size. `adds` lists the additions of each element, by `ElementId`.
 /// Returns an error if two reads contradict each other.
@@ -187,8 +187,8 @@ fn assign_layers<'h>(
         }));
     }
     for (adds, read_layer) in adds.iter().zip(first_read_layer) {
-        // Keep an addition if a read returned its element, or if it was acknowledged. Any other
-        // addition may never have taken effect.
+        // Keep an addition if it was acknowledged, or if some read returned the added element.
+        // Ignore the other additions, because they may not have taken effect.
         let is_kept = |add: &&&Attempt| read_layer.is_some() || add.result.is_some();
         operations.extend(adds.iter().filter(is_kept).enumerate().map(|(i, add)| {
             LayeredOperation {
@@ -218,10 +218,10 @@ fn incomparable_reads_result(first: &Read<'_>, second: &Read<'_>, missing: &Valu
 /// operation of a lower layer begins. If the check passes, the result contains a linearization.
 fn check_real_time_order(operations: Vec<LayeredOperation<'_>>) -> CheckResult {
     let start_of = |operation: &LayeredOperation<'_>| operation.attempt.invoked;
-    // The operation that began last, among those in the lower layers.
+    // Of all operations in the lower layers, the one that began last.
     let mut last_to_start: Option<&LayeredOperation<'_>> = None;
-    // Each operation takes effect as soon as it has begun and all lower layers have taken effect.
-    // An entry is `(time of effect, layer, index of the invocation)`.
+    // Linearize each operation as early as possible: as soon as it has begun and all lower layers
+    // have taken effect. Each entry is `(linearization time, layer, index of the invocation)`.
     let mut linearization_points = Vec::with_capacity(operations.len());
     for layer in operations.chunk_by(|a, b| a.layer == b.layer) {
         for operation in layer {

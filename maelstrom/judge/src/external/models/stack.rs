@@ -2,12 +2,14 @@
 //! once.
 //!
 //! In a valid stack, the lifetimes of the elements (from push to pop) are nested like parentheses.
-//! An element always fits into the nesting if it can be popped directly after it is pushed. It also
-//! always fits if it can be pushed before all other elements and popped after them. The algorithm
-//! discards such elements one by one. It also splits the history into independent parts at every
-//! point where the stack may have been empty. The history is linearizable if and only if all
-//! elements can be discarded. The algorithm is from Lee and Mathur, "Efficient Decrease-and-Conquer
-//! Linearizability Monitoring", 2025.
+//! Two kinds of element always fit into the nesting. The first kind has a push and a pop that
+//! overlap in time, so the pop can directly follow the push. The second kind can be pushed before
+//! all other elements and popped after them.
+//!
+//! The algorithm discards such elements one by one. It also splits the history into independent
+//! parts at every point where the stack may have been empty. The history is linearizable if and
+//! only if all elements can be discarded. The algorithm is from Lee and Mathur, "Efficient
+//! Decrease-and-Conquer Linearizability Monitoring", 2025.
 //!
 //! An element is certainly on the stack from the end of its push (`present_from`) until the start
 //! of its pop (`present_until`). It is certainly gone from the end of its pop onward
@@ -35,8 +37,8 @@ pub(super) fn pop_deadline(element: &Element<'_>, all_elements: &[Element<'_>]) 
     removal_times.min().unwrap_or(usize::MAX)
 }
 
-/// Returns a violation that cites a minimal set of elements whose lifetimes cannot be nested.
-/// Returns `None` if all lifetimes can be nested.
+/// Returns a violation that cites a set of elements whose lifetimes cannot be nested. The set is
+/// minimized unless it is very large. Returns `None` if all lifetimes can be nested.
 pub(super) fn nesting_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
     let mut counterexample = find_unnestable(elements.to_vec())?;
     if counterexample.len() <= MAX_ELEMENTS_TO_MINIMIZE {
@@ -87,8 +89,8 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
     let by_push_end = order_by(&|element| element.present_from());
     let mut by_pop_start = order_by(&|element| element.present_until());
     by_pop_start.reverse();
-    // For each of the three sorted lists, the position of the first element that has not been
-    // discarded.
+    // `starts` has one index for each of the three sorted lists above, in the same order. Each
+    // index points to the list's first element that has not been discarded.
     let mut starts = [0; 3];
     loop {
         for (start, order) in starts

@@ -3,8 +3,9 @@
 //! step is `[:r k v]`. A write step is `[:w k v]` or `[:append k v]`, depending on the model.
 //!
 //! Histories from other tools deviate from this form in several ways. They may use longer step
-//! names such as `read`, give the operation a name other than `txn`, record each step as its own
-//! operation, or omit steps from the response (which the code also calls the *answer*).
+//! names such as `read`, give the operation a name other than `txn`, or record each step as its own
+//! operation. A response (also called an *answer*) may omit the steps, or may consist of just a
+//! *status word* such as `ok`.
 
 use std::collections::BTreeSet;
 
@@ -16,16 +17,16 @@ use crate::external::reader::{
 };
 use crate::history::{History, Kind, Operation};
 
-/// A function that classifies a response, for example as a success. It returns `None` if it does
-/// not recognize the response.
+/// A function that says what a response means, such as success or failure. It returns `None` if it
+/// does not recognize the response.
 type ClassifyAnswer<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
 
-/// A key that is stored in a separate field of the operation, rather than in a step.
+/// An operation's `key` field. Some histories store the key in such a field instead of in a step.
 #[derive(Clone, Copy)]
 struct KeyField<'a> {
     value: &'a Value,
-    /// Whether the user explicitly declared this field to be a key. If so, each step's key becomes
-    /// the pair `[field_value step_key]`.
+    /// Whether the user explicitly declared this field to be a key. If so, the field is combined
+    /// with each step's own key to form the pair `[field_value step_key]`.
     is_declared: bool,
 }
 
@@ -49,7 +50,7 @@ impl<'a> KeyField<'a> {
 }
 
 /// Converts a history to canonical form and checks it. `write_name` is the name of the write step:
-/// `w` or `append`. `transcript` is the parsed history file, which knows what the file's field
+/// `w` or `append`. `transcript` holds the parsed history file, and defines what the file's field
 /// names and responses mean.
 pub(super) fn check(
     history: &History,
@@ -68,8 +69,8 @@ pub(super) fn check(
         steps.is_some_and(|steps| steps.iter().all(is_canonical_step))
             && KeyField::find(operation, transcript).is_none_or(|key| !key.is_declared)
     };
-    // Skip the conversion if the history is already canonical, or if it has invocations but is
-    // malformed.
+    // Skip the conversion if the history is already canonical, or if `checker` will reject it as
+    // malformed. A history without invocations is malformed too, but `checker` can still check it.
     if history.clients().all(is_canonical)
         || history.well_formed().is_err() && history.pairs().next().is_some()
     {
@@ -105,8 +106,8 @@ pub(super) fn check(
     checker(&canonical_history)
 }
 
-/// Returns command-line options that state explicitly what was inferred from the file: the meaning
-/// of each nonstandard step name, and the meaning of each status word in a response.
+/// Returns command-line options that spell out how the file was interpreted. They give the meaning
+/// of each nonstandard step name and of each status word.
 pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliOption> {
     let history = transcript.to_history_with_responses();
     let (mut names, mut status_options) = (BTreeSet::new(), Vec::new());
@@ -182,8 +183,8 @@ fn canonical_transaction(
     }
     let is_read = |step: &Value| step_parts(step)[0].as_keyword() == Some("r");
     let results: Vec<Value> = match (completion_steps, completion.value.as_seq()) {
-        // The transaction is a single write, but the response differs from the request. The
-        // response may hold a status word, such as `ok`, in place of the written value.
+        // The transaction is a single write, and the completion does not simply echo it. The
+        // completion might hold a status word in place of the written value.
         (Some(completion_steps), _)
             if matches!(&invocation_steps[..], [only_step] if !is_read(only_step))
                 && completion_steps != invocation_steps =>
@@ -294,8 +295,8 @@ fn extract_steps(
     let name = Value::keyword(name?);
     let step = match (key, value.as_seq()) {
         (Some(key), _) => [name, key.value.clone(), value.clone()],
-        // The first element should be a key. If it is a three-element list, it is probably a step
-        // that was not recognized above.
+        // The value should be `[key value]` or `[key]`. If its first element is a three-element
+        // list, that element is probably not a key but a step that was not recognized above.
         (None, Some([key, ..])) if key.as_seq().is_some_and(|step| step.len() == 3) => return None,
         (None, Some([key, value])) => [name, key.clone(), value.clone()],
         (None, Some([key])) => [name, key.clone(), Value::Nil],

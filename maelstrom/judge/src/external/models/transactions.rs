@@ -1,10 +1,11 @@
 //! Checks whether a history of transactions satisfies the requested consistency models. The transactions operate on
 //! either lists or registers.
 //!
-//! Two methods work together. The *search* (module `exact`) looks for a commit order that explains every read, and
-//! normally decides the verdict. It represents a consistency model as a `Level`. *Elle's method* looks for dependency
-//! cycles. It can often name the anomaly in an invalid history, and it can find anomalies in histories that are too
-//! hard for the search.
+//! Two algorithms work together. The *search* (module `exact`) looks for a commit order that explains every read. Its
+//! result normally decides the verdict. *Elle's method* looks for dependency cycles. It can often name the anomaly
+//! in an invalid history, and it can find anomalies in histories that are too hard for the search.
+//!
+//! The code calls a consistency model a *level* (type `Level`).
 
 use super::Options;
 use super::check_result::{CheckResult, WithRemarks};
@@ -18,16 +19,16 @@ use crate::history::{History, Kind};
 /// at a time.
 const DEFAULT_CONSISTENCY_MODEL: &str = "strict-serializable";
 
-/// The search's initial budget, in steps per history entry. A step is a unit of work, such as visiting one read. Elle's
-/// method runs only if the search finds no valid order within this budget. The budget is enough for a valid history
-/// from a real database, so such a history does not need Elle's method.
+/// The search's initial budget, in steps per history entry. A step is a unit of work, such as visiting one read. If the
+/// search finds a valid order within this budget, Elle's method is skipped. The budget is large enough for valid
+/// histories from real databases.
 const INITIAL_STEPS_PER_ENTRY: usize = 200;
 
 /// If Elle's method finds no anomaly, the search continues for this many additional steps before it gives up. These
 /// steps take about a second and use at most 200 MB of memory.
 const EXTRA_STEPS: usize = 100_000_000;
 
-/// The remark that accompanies the verdict if the search stopped early, without finding an anomaly or a valid order.
+/// If the search stops before it finds an anomaly or a valid order, the verdict is `valid`, with this caveat.
 pub const NOT_RULED_OUT: &str = "no anomaly was found, but none was ruled out: the search for an order stopped before it finished";
 
 pub(super) fn list_append(history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
@@ -64,8 +65,8 @@ fn check(history: &History, data_type: DataType, options: &Options<'_>) -> Box<d
         .map(|name| format!("--consistency {name} is not defined for transactions"));
     let mut have_all_searches_finished = true;
     for level in checker.levels.clone() {
-        // The callback `on_search` tells the caller that the history looks valid so far. Do not use it if an earlier
-        // result has already made the verdict unknown.
+        // The callback `on_search` runs before a long search. It lets the caller report the history as valid if that
+        // search times out. Disable the callback if the verdict is already unknown.
         let on_search = options.on_search.filter(|_| unknown_reason.is_none());
         match checker.decide(level, on_search) {
             Ok(Decision::Holds) => {}
@@ -97,16 +98,16 @@ struct Checker<'a> {
     /// The initial value of every key.
     initial: &'a Value,
     levels: Vec<Level>,
-    /// The result of Elle's method for all levels, once it has run.
+    /// The cached result of Elle's method. One run covers all levels.
     elle_analysis: Option<TxnAnalysis>,
 }
 
 impl Checker<'_> {
-    /// Checks one consistency model. Returns `Err` with the analysis from Elle's method if that method finds an
-    /// anomaly.
+    /// Checks one consistency model. Returns `Err` if Elle's method finds an anomaly. The `Err` holds the analysis of
+    /// that anomaly.
     ///
-    /// `on_search` is a callback. It is called if Elle's method finds no anomaly and the long part of the search is
-    /// about to begin.
+    /// If the search exhausts its initial budget and Elle's method finds no anomaly, this function calls `on_search`
+    /// and then resumes the search.
     fn decide(
         &mut self,
         level: Level,
@@ -146,7 +147,7 @@ impl Checker<'_> {
         if let Some(on_search) = on_search.filter(|_| search.has_unique_writes()) {
             on_search();
         }
-        // The budget is a total, which includes the steps that the search has already taken.
+        // The argument of `run` is a total budget, so it must include the steps that the search has already taken.
         Ok(search.run(initial_step_budget + EXTRA_STEPS))
     }
 
@@ -160,13 +161,14 @@ impl Checker<'_> {
     fn check_with_elle(&mut self) -> Result<(), Box<TxnAnalysis>> {
         let elle_analysis = self.elle_analysis.take().unwrap_or_else(|| {
             let levels = self.levels.iter();
-            // Elle's method does not support every consistency model. Replace each level with the strongest supported
-            // model that the level implies.
+            // Elle's method does not support every level. For an unsupported level, check the strongest weaker level
+            // that is supported.
             let names: Vec<String> = levels
                 .map(|level| level.implied_elle_model.to_owned())
                 .collect();
             match self.data_type {
                 DataType::List => txn::list_append::check(self.history, &names),
+                // This variant of `check` also uses the real-time order of the transactions.
                 DataType::Register => txn::rw_register::check_in_real_time(self.history, &names),
             }
         });

@@ -1,13 +1,13 @@
 //! Checks whether a history satisfies consistency models that are weaker than linearizability. The operations in the
 //! history act on *objects*, such as registers or queues.
 //!
-//! Sequential consistency and serializability are defined for every type of object. To check them, module
-//! [`reorder`](super::reorder) searches for a valid order of the operations.
+//! Sequential consistency and serializability are defined for every type of object. To check them, the
+//! [`reorder`](super::reorder) module searches for a valid order of the operations.
 //!
 //! The other consistency models are defined in terms of reads and writes, so they apply directly only to registers.
-//! Each operation on a register is checked as a small transaction. For any other type of object, this module checks a
-//! stronger consistency model instead. If the stronger model holds, so does the requested model. Otherwise the verdict
-//! is unknown.
+//! This module converts each operation on a register into a small transaction, and runs the transaction checker. For
+//! any other type of object, this module checks a stronger consistency model instead. If the stronger model holds, so
+//! does the requested model. Otherwise the verdict is unknown.
 
 use std::cell::OnceCell;
 
@@ -59,17 +59,17 @@ impl WeakerModelCheck<'_> {
             .expect("at least one consistency model was checked")
     }
 
-    /// Checks the consistency model `name`. Returns `None` if the objects are linearizable. No separate result is
-    /// needed then, because linearizability implies the weaker model.
+    /// Checks the consistency model `name`. Returns `None` if the objects were found to be linearizable, which implies
+    /// the weaker model. The caller then uses `linearizability_result`.
     fn check_consistency_model(&self, name: &str) -> Option<Box<dyn Analysis>> {
         if is_eventual(self.model, name) {
             let settings = Settings {
                 is_eventual: true,
                 ..Settings::new(self.options)
             };
-            // The callback `on_key` receives each key's verdict as soon as it is known. After a timeout, the caller
-            // reports those verdicts. They cover only eventual consistency, so use the callback only if no other
-            // consistency model was requested.
+            // The callback `on_key` receives each key's verdict as soon as it is known, so that the caller can report
+            // partial results after a timeout. The verdicts computed here cover only eventual consistency. Skip the
+            // callback if another consistency model was requested too.
             let on_key = self
                 .options
                 .on_key
@@ -111,7 +111,7 @@ impl WeakerModelCheck<'_> {
             return self.undecided_result(name, "this model has no checker for it");
         };
         let mut reason = "it is defined only for registers and transactions".to_owned();
-        // Test whether the objects are registers. No other data model has a compare-and-set function.
+        // Check whether the objects are registers. Only registers have a compare-and-set function.
         if self
             .objects
             .functions
@@ -196,7 +196,7 @@ fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<Histo
             let [argument, result] =
                 [call.argument, call.result].map(|cell| transcript.cells.value(cell));
             let micro_ops = match object.role(call) {
-                // Here, `nil` may mean that the client did not record the result, so omit the read.
+                // Omit the read, because its `nil` might just mean that the client did not record the result.
                 Role::Query if result.is_nil() && !is_nil_a_value => Vec::new(),
                 Role::Query => vec![micro_op("r", &result)],
                 Role::Cas => match (call.outcome, cas_arguments(argument).as_seq()) {
@@ -210,6 +210,7 @@ fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<Histo
             let [invoked, completed] = call.positions;
             let micro_ops = Value::vector(micro_ops);
             entries.push((invoked, Kind::Invoke, micro_ops.clone()));
+            // If the call has no completion, `completed` equals `invoked`.
             entries.extend((completed != invoked).then_some((completed, call.outcome, micro_ops)));
         }
     }

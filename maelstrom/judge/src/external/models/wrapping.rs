@@ -2,9 +2,11 @@
 //! `{"key": "x", "value": 5}`, as `{"x": 5}` or as `[5]`.
 //!
 //! Such an argument is ambiguous: the map or list could also be the value that is written to a
-//! register. Reads resolve the ambiguity, because a read needs no value as its argument. So if the
-//! reads are invoked with a map or an empty list, that map or list must be a wrapper, and all other
-//! arguments are wrapped the same way.
+//! register. The read operations in the history resolve this ambiguity, because a read takes no
+//! value. If the reads are invoked with a map or an empty list, that map or list must be a wrapper.
+//! All other arguments are then assumed to be wrapped the same way.
+//!
+//! A wrapper may also contain a *key* (`x` above). The key names the object to operate on.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -39,8 +41,9 @@ enum Wrapping {
 
 /// Unwraps the arguments in place. `transcript` holds the entries of the history file.
 ///
-/// Returns where the keys are stored after unwrapping. Returns `None` if the arguments were not
-/// wrapped, or if the entries have a separate key field.
+/// Returns `Keys::Value` if each argument is now a `[key value]` pair, and `Keys::None` if the
+/// arguments have no keys. Returns `None` if the arguments were not wrapped, or if the entries have
+/// a separate key field.
 ///
 /// # Errors
 ///
@@ -79,8 +82,8 @@ pub(super) fn unwrap_arguments(
         let argument = transcript.entries[invocation as usize].value;
         for position in [invocation, completion] {
             let cell = transcript.entries[position as usize].value;
-            // The argument is always wrapped. A response is wrapped if it echoes the argument. The
-            // response to a read is also wrapped if the wrappers contain keys.
+            // The argument is always wrapped. A response is wrapped if it echoes the argument. If
+            // the wrappers contain keys, the response to a query, such as a read, is wrapped too.
             let is_wrapped =
                 transcript.cells.are_equal(cell, argument) || (has_keys && role == Role::Query);
             if is_wrapped {
@@ -139,9 +142,9 @@ fn detect_wrapping(
 ) -> Option<(Wrapping, bool)> {
     let cells = &transcript.cells;
     let pairs = || paired_operations.pairs(transcript);
-    // Here, a *query* is an operation that takes no value, such as a read or a lock operation. A
-    // query's argument can therefore only be a wrapper. If `has_single_value` is set, the history
-    // records only the query's result, and no argument.
+    // Queries (such as reads) and lock operations need no argument. If such an operation has an
+    // argument anyway, that argument can only be a wrapper. `has_single_value` means that the
+    // history holds only the operation's result, and no argument.
     let is_query = |pair: &OperationPair<'_>| matches!(pair.role, Role::Query | Role::Lock);
     let is_query_with_argument =
         |pair: &OperationPair<'_>| is_query(pair) && !pair.invocation.has_single_value;
@@ -154,8 +157,7 @@ fn detect_wrapping(
             .any(|pair| is_query_with_argument(&pair))
             .then_some((Wrapping::List, false));
     }
-    // Skip the queries that have no recorded argument. Their value is a result, which need not be
-    // wrapped.
+    // Skip the operations for which the history holds only a result. A result need not be wrapped.
     let arguments = || {
         pairs()
             .filter(|pair| is_query_with_argument(pair) || !is_query(pair))
@@ -248,8 +250,8 @@ fn as_map_value(cell: Cell, cells: &Cells) -> Option<&Value> {
         .filter(|value| value.as_map().is_some())
 }
 
-/// Returns `--field` command-line options that spell out the inferred meanings of the fields in
-/// `map`. Includes only the fields whose meaning is in `meanings`.
+/// Returns one `--field` command-line option for each field of `map` whose meaning was inferred.
+/// Skips the fields whose meaning is not in `meanings`.
 pub(super) fn inferred_field_options(
     map: &Value,
     meanings: &[Field],

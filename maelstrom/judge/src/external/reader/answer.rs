@@ -5,8 +5,10 @@
 //! `{"acquired": false}`. The meaning of any other response must be inferred from the rest of the
 //! file, which is the job of module [`answers`](super::infer::answers).
 //!
-//! An *entry* is one record of the file. The enum `Field` lists the meanings that a field can have,
-//! such as "status" or "error".
+//! A `Transcript` is a parsed history file, and an *entry* is one of the file's records. The enum
+//! `Field` lists the meanings that an entry's fields can have, such as "status" or "error". The
+//! user can *declare* the meaning of a field or a response with a command-line option. Such
+//! declarations are stored in the transcript's `dialect`.
 
 use super::Transcript;
 use super::cli_option::{CliOption, format_answer_option};
@@ -42,8 +44,9 @@ impl AnswerKind {
     }
 }
 
-/// The known responses for each outcome, as a space-separated list. A response must match a whole
-/// word in the list, ignoring case, spaces and punctuation.
+/// The known responses for each outcome, as a space-separated list. The whole response must match
+/// one word in the list, ignoring case, spaces and punctuation. For example, `Not Found` matches
+/// `notfound`.
 const KNOWN_RESPONSES: [(AnswerKind, &str); 4] = [
     (
         AnswerKind::Success,
@@ -67,10 +70,9 @@ const KNOWN_RESPONSES: [(AnswerKind, &str); 4] = [
     ),
 ];
 
-/// Words that are typical of status messages. If a whole response is one of these words, the word
-/// determines the outcome, as in `KNOWN_RESPONSES`. If the word is only part of a longer text, it
-/// suggests that the text is a status message, but does not determine the outcome. For example,
-/// `conflict` is a rejection, but `no conflict` is not.
+/// Words that are typical of status messages. If a response consists of just one of these words,
+/// that word determines the outcome. In a longer text, the word is only a hint, and does not
+/// determine the outcome. For example, `conflict` means failure, but `no conflict` does not.
 const OUTCOME_WORDS: [(AnswerKind, &str); 4] = [
     (AnswerKind::Indeterminate, INDETERMINATE_WORDS),
     (
@@ -86,8 +88,8 @@ const OUTCOME_WORDS: [(AnswerKind, &str); 4] = [
 const INDETERMINATE_WORDS: &str = "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash \
                              crashed cancelled canceled deadlineexceeded";
 
-/// The maximum length of a status message, in bytes. A longer text is never classified as a whole,
-/// and only its start is searched for words.
+/// The maximum length of a status message, in bytes. For a longer text, `classify_text` returns
+/// `None`, and `mentions_any` searches only the beginning.
 const MAX_MESSAGE_BYTES: usize = 300;
 
 /// The HTTP status codes commonly returned by data stores.
@@ -115,10 +117,12 @@ pub(super) enum OutcomeSignal {
 }
 
 impl OutcomeSignal {
-    /// Returns the first unrecognized word whose meaning the user must declare, because the outcome
-    /// depends on it. Every unrecognized word in a flag or a status field qualifies. An
-    /// unrecognized error qualifies if it looks like a rejection and no status field confirms the
-    /// rejection.
+    /// Returns the first unrecognized value that could change an operation's outcome. The user must
+    /// declare what this value means. Two kinds of value qualify:
+    ///
+    /// - any unrecognized word in a flag or a status field
+    /// - an unrecognized error that contains a failure word such as "denied", unless a status field
+    ///   already says that the operation failed
     pub fn first_word_to_declare(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
@@ -140,8 +144,7 @@ impl OutcomeSignal {
     }
 
     /// Returns the first unrecognized error that makes its operation indeterminate. Skips errors
-    /// that contain a word such as "timeout", because an indeterminate outcome is correct for those
-    /// errors.
+    /// that contain a word such as "timeout", because such an error really is indeterminate.
     pub fn first_unrecognized_error(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
@@ -181,8 +184,8 @@ impl OutcomeSignal {
 }
 
 impl Transcript {
-    /// Classifies a response, regardless of which operation it belongs to. Returns `None` if the
-    /// response is not recognized, for example if it is a version number.
+    /// Classifies a response without knowing its operation. Returns `None` if the response is not
+    /// recognized, for example if it is a version number.
     pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
         self.answer_kind_in("", answer)
     }
@@ -251,8 +254,8 @@ impl Transcript {
         })
     }
 
-    /// Returns command-line options that state what was inferred about the words and field names in
-    /// a response. With these options, the user can reproduce the same interpretation explicitly.
+    /// Returns the command-line options that express what was inferred about a response's words and
+    /// field names. The user can pass these options to declare the same meanings explicitly.
     pub(crate) fn inferred_options_for_response(
         &self,
         scope: &str,
@@ -341,8 +344,8 @@ fn classify_text(text: &str) -> Option<AnswerKind> {
     if text.len() > MAX_MESSAGE_BYTES {
         return None;
     }
-    // `look_up` ignores punctuation, so that Redis's `+OK` matches `ok`. It would also match `-1`
-    // with `1`, which means success, so exclude negative numbers.
+    // `look_up` ignores punctuation, so that Redis's `+OK` matches `ok`. For the same reason, `-1`
+    // would match `1`, which means success. Negative numbers must therefore be excluded.
     let is_negative = text.parse::<i64>().is_ok_and(i64::is_negative);
     // In Maelstrom's protocol, a successful reply has a type such as `write_ok`.
     let is_ok_reply_type = text.strip_suffix("_ok").is_some_and(|request| {
@@ -355,8 +358,8 @@ fn classify_text(text: &str) -> Option<AnswerKind> {
 }
 
 /// Searches `text` for one of the `OUTCOME_WORDS`, and returns the outcome that the word suggests.
-/// The result never determines an operation's outcome. It only decides whether to ask the user what
-/// the text means.
+/// The result never determines an operation's outcome. Callers use it only to decide whether to ask
+/// the user what the text means.
 pub(crate) fn mentioned_outcome(text: &str) -> Option<AnswerKind> {
     OUTCOME_WORDS
         .iter()

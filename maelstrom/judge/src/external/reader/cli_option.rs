@@ -12,12 +12,12 @@ use crate::edn::Value;
 #[derive(Clone, Debug)]
 pub(crate) struct CliOption {
     pub option: String,
-    /// Whether the option was inferred from the file's contents. With `--strict`, the user must
-    /// pass such options explicitly. This is false if the user already passed the option, or if
-    /// Jepsen's format implies it.
+    /// Whether the option was inferred from the file's contents. An option does not count as
+    /// inferred if the user passed it, or if Jepsen's format implies it. With `--strict`, the user
+    /// must pass every inferred option explicitly.
     pub is_inferred: bool,
-    /// The option's priority. Options with a higher rank come first on the command line, because
-    /// the earlier option wins if two `--field` options assign the same meaning.
+    /// The option's priority. If two `--field` options assign the same meaning to different fields,
+    /// the earlier option wins. Options with a higher rank are therefore printed first.
     pub(super) rank: Rank,
 }
 
@@ -30,9 +30,9 @@ impl CliOption {
         }
     }
 
-    /// Returns the `--field` option that gives a meaning to one of the file's fields. `name` is the
-    /// field's name in the file, and `field` is the meaning. Returns `None` if `--field` cannot
-    /// express that meaning.
+    /// Returns a `--field` option, which declares what one of the file's fields means. For example,
+    /// `--field time=ts` says that the field named `ts` holds the time. Returns `None` if `--field`
+    /// cannot express `meaning`.
     pub(super) fn for_field(name: &str, field: Field, rank: Rank) -> Option<CliOption> {
         let (meaning, _) = FIELD_MEANINGS
             .iter()
@@ -62,7 +62,7 @@ impl CliOption {
     }
 }
 
-/// Formats a value as it is written in an option.
+/// Formats a value for use in a command-line option.
 pub(crate) fn format_option_value(value: &Value) -> String {
     match value {
         Value::Nil => "null".to_owned(),

@@ -1,9 +1,11 @@
 //! Defines a history file's *dialect*: the meanings of its field names, entry types, operation
-//! names and responses. The user can *declare* a meaning, and the file reader *infers* the others.
+//! names and responses. The user can *declare* a meaning, and the parser *infers* any meaning that
+//! is not declared.
 //!
 //! An *entry* is one record of the file, such as an invocation or a completion. The enum `Field`
-//! lists the meanings that a field of an entry can have, such as "process" or "key". Identifiers
-//! and command-line options use the word *answer* for a response.
+//! lists the meanings that a field of an entry can have, such as "process" or "key". A *status
+//! field* gives the outcome of an operation, such as success or failure. In this module and on the
+//! command line, *answer* means an operation's response.
 
 use std::collections::BTreeMap;
 
@@ -41,8 +43,7 @@ pub(super) const FIELD_MEANINGS: [(&str, Field); 22] = [
     ("ignore", Field::Ignored),
 ];
 
-/// The meaning that marks a field as holding only the arguments of operations, never their
-/// responses.
+/// The `--field` meaning for a field that holds only arguments, never responses.
 pub(super) const ARGUMENT_MEANING: &str = "argument";
 
 /// The meanings that the `--answer` option can give to a response.
@@ -82,10 +83,9 @@ pub struct Dialect {
     /// Maps the file's operation names to the names that the checker uses.
     operations: BTreeMap<String, String>,
     answers: Vec<AnswerMeaning>,
-    /// The *answer field* is the field that holds responses, and its meaning can differ between
-    /// operations. Each pair gives an operation name and the meaning for that operation. The
-    /// meaning is `Field::Status` if the field gives only the outcome, and `Field::Answer` if it
-    /// holds a result.
+    /// The meaning of the *answer field* (the field that holds responses) for individual
+    /// operations. Each pair holds an operation name and a meaning. `Field::Status` means that the
+    /// field gives only the outcome, and `Field::Answer` means that it holds a result.
     answer_fields: Vec<(String, Field)>,
     order: Option<Order>,
     is_order_declared: bool,
@@ -173,8 +173,8 @@ impl Dialect {
 
     /// Declares the meaning of the response `answer`. `meaning` is one of `ok` (took effect),
     /// `fail` (definitely did not take effect), `info` (indeterminate), `empty` (a read found
-    /// nothing) and `value` (an ordinary value). To limit the meaning to one operation or status
-    /// field, put that name in front, as in `cas:fail`.
+    /// nothing) and `value` (an ordinary value). To limit the meaning to one operation or one
+    /// status field, prefix `meaning` with the name of that operation or field, as in `cas:fail`.
     ///
     /// If the response is a string, pass it without quotes. A trailing `*` in `answer` matches any
     /// suffix.
@@ -258,7 +258,8 @@ impl Dialect {
         );
     }
 
-    /// Sets the inferred meaning of a field, unless it already has a meaning.
+    /// Sets the inferred meaning of the field `name`. Does nothing if the field already has a
+    /// meaning.
     pub(super) fn infer_field(&mut self, name: &str, field: Field, rank: Rank) {
         if self.fields.contains_key(name) {
             return;
@@ -278,8 +279,8 @@ impl Dialect {
             .extend(CliOption::for_field(name, field, rank));
     }
 
-    /// Gives the field `name` a new meaning, which replaces the meaning that was inferred from its
-    /// name.
+    /// Gives the field `name` a new meaning. The previous meaning had been inferred from the
+    /// field's name.
     pub(super) fn revise_field(&mut self, name: &str, field: Field) {
         let meaning = self.fields.get_mut(name).expect("the field has a meaning");
         let previous_option = CliOption::for_field(name, meaning.field, meaning.rank)
@@ -291,9 +292,9 @@ impl Dialect {
         meaning.field = field;
     }
 
-    /// Sets the inferred order, unless an order is already set. `is_nonstandard` is true if the
-    /// file would be ordered differently under Jepsen's conventions. In that case, this method also
-    /// records an `--order` option.
+    /// Sets the inferred order, unless an order is already set. `is_nonstandard` is true if `order`
+    /// differs from the order that Jepsen's conventions would give this file. In that case, this
+    /// method also records an `--order` option.
     pub(super) fn infer_order(&mut self, order: Order, is_nonstandard: bool) {
         if self.order.is_none() {
             self.order = Some(order);
@@ -302,8 +303,8 @@ impl Dialect {
         }
     }
 
-    /// Records the inference that the answer field holds only a status for `operation`. `name` is
-    /// the field's name in the file. Does nothing if the field already has a meaning for that
+    /// Records an inferred meaning: for `operation`, the answer field holds only a status. `name`
+    /// is the field's name in the file. Does nothing if the field already has a meaning for that
     /// operation.
     pub(super) fn infer_status_in_answer(&mut self, operation: &str, name: &str) {
         if self.answer_field_meaning(operation).is_none() {
@@ -353,7 +354,7 @@ impl Dialect {
         self.fields.get(name).copied()
     }
 
-    /// Returns the meaning of the field `name`, without the details.
+    /// Like `field_meaning`, but returns only the `Field`.
     pub(crate) fn field(&self, name: &str) -> Option<Field> {
         Some(self.field_meaning(name)?.field)
     }
@@ -386,8 +387,7 @@ impl Dialect {
         self.types.values().any(|kind| *kind == Kind::Invoke)
     }
 
-    /// Returns whether the answer field holds only a status for this operation, rather than a
-    /// result.
+    /// Returns whether this operation's answer field holds only a status, not a result.
     pub(super) fn is_answer_a_status(&self, operation: &str) -> bool {
         self.answer_field_meaning(operation) == Some(Field::Status)
     }

@@ -40,8 +40,8 @@ pub(crate) enum Field {
     /// A flag that is true if the operation found a value.
     Found,
     /// A flag, such as `acquired` or `swapped`, that is true if a lock operation or a
-    /// compare-and-set succeeded. Some files also have this field in other operations. There it is
-    /// always false and means nothing.
+    /// compare-and-set succeeded. Some files include the flag in every entry. For other operations,
+    /// the flag is then always false and means nothing.
     Condition,
     /// The error, if any.
     Error,
@@ -62,13 +62,14 @@ pub(crate) enum Field {
 /// The number of variants of `Field`.
 pub(super) const FIELD_COUNT: usize = Field::Other as usize + 1;
 
-/// The confidence that a field name has a given meaning. The variants go from lowest to highest. If
-/// two fields of an entry have the same meaning, the field with the higher rank is used.
+/// How reliably a field's name indicates its meaning. The variants go from least to most reliable.
+/// If two fields of an entry have the same meaning, the field with the higher rank is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rank {
     /// The name often means something else.
     Fallback,
-    /// The name, such as `args`, can stand for an operation's arguments but not for its response.
+    /// The name, such as `args`, only partly matches the meaning `Field::Value`. It can refer to an
+    /// operation's arguments, but not to its response.
     Argument,
     /// The name is a common synonym for the name that Jepsen uses.
     Common,
@@ -83,21 +84,20 @@ pub(crate) enum Rank {
 pub(super) struct ResolvedField {
     pub field: Field,
     pub rank: Rank,
-    /// The position of this name among the definitions in the `Dialect`, which maps a file's field
-    /// names to meanings. If two fields have the same meaning and rank, the field that was defined
-    /// first is used.
+    /// The position of this name in the `Dialect`, which lists the known field names. If two fields
+    /// have the same meaning and rank, the field with the lower position is used.
     pub definition_order: u32,
     /// Whether the field holds only arguments, never responses.
     pub is_argument: bool,
-    /// The number of nanoseconds per time unit, or `None` if the name includes no unit. For
-    /// example, the value is 1,000,000 for `start_ms`.
+    /// The time unit at the end of the field's name, expressed in nanoseconds. For example, this is
+    /// `Some(1_000_000)` for `start_ms`, and `None` for `start`.
     pub unit_nanos: Option<i64>,
     /// The ID of the interned field name.
     pub name: u32,
 }
 
 impl ResolvedField {
-    /// Looks up an interned field name in the dialect.
+    /// Looks up a field name in the dialect. `name` is the ID of a string that is interned in `cells`.
     pub fn new(name: u32, dialect: &Dialect, cells: &Cells) -> ResolvedField {
         let text = cells.interned_text(name);
         let meaning = dialect.field_meaning(text);

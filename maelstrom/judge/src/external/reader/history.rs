@@ -1,5 +1,6 @@
-//! Converts between a `Transcript` and a `History`. A `Transcript` is the compact form in which the
-//! entries of a history file are stored after parsing.
+//! Converts between a `Transcript` and a `History`. A `Transcript` holds the parsed entries of a
+//! history file in compact form. Its values live in an arena, `cells`, and a `Cell` is a handle to
+//! one value.
 //!
 //! In this file, a *step* is a micro-operation, such as one read within a transaction.
 
@@ -11,8 +12,8 @@ use super::{Dialect, Entry, Timestamp, Transcript};
 use crate::edn::{Cell, Value};
 use crate::history::{History, Kind, Operation, Process};
 
-/// The most common function names. An operation can borrow one of these names instead of allocating
-/// a string.
+/// The most common function names. For these names, `Operation::f` borrows a static string, which
+/// saves an allocation.
 const COMMON_FUNCTION_NAMES: [&str; 16] = [
     "read",
     "write",
@@ -36,9 +37,9 @@ impl Transcript {
     /// Converts the transcript to a history.
     ///
     /// A completion in the file may have both a value and a separate response field, such as
-    /// `result`. The history normally keeps these two fields as they are. The exception is a file
-    /// that records an invocation and its completion in a single entry. For such a file, the
-    /// response becomes the completion's value.
+    /// `result`. The history normally keeps these two fields as they are. However, some files have
+    /// *single-entry operations*, which combine an invocation and its completion in one entry. For
+    /// such a file, the response becomes the completion's value.
     pub fn to_history(&self) -> History {
         self.build_history(self.has_single_entry_operations)
     }
@@ -144,8 +145,8 @@ impl Transcript {
         self.entries.push(entry);
     }
 
-    /// Returns whether a Kafka-style log has numeric keys, judging by its `send` operations. Polls
-    /// cannot reveal this: their results are JSON objects, in which every key is a string.
+    /// Returns whether the `send` operations of a Kafka-style history use numeric keys. The `poll`
+    /// operations are no help here: their results are JSON objects, in which every key is a string.
     fn has_numeric_log_keys(&self) -> bool {
         let is_send_with_numeric_key = |step: &Cell| match self.cells.as_seq(*step) {
             Some([name, key, ..]) => {
@@ -171,7 +172,8 @@ fn function_name(name: &str) -> Cow<'static, str> {
     }
 }
 
-/// Renames the steps of a transaction according to the user's `--operation` options.
+/// Renames the steps of a transaction. `dialect` holds the user's `--operation` options, which map
+/// the file's operation names to standard names.
 fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     let Some(steps) = value.as_seq() else {
         return value;

@@ -46,13 +46,13 @@ pub(crate) use {
 /// The value of `Entry::index` if the file gives the entry no index.
 const NO_INDEX: u32 = u32::MAX;
 
-/// The entries of a history file in compact form, in the order in which they happened.
+/// A compact representation of a history file. The entries are in chronological order.
 #[derive(Clone, Debug, Default)]
 pub struct Transcript {
     /// The storage for all values and interned names. A `Cell` is a compact handle for one value.
     pub(crate) cells: Cells,
     pub(crate) entries: Vec<Entry>,
-    /// The *additional fields* of all entries. These are the fields in the file that have no
+    /// The *extra fields* of all entries. An extra field appears in the file, but has no
     /// counterpart in the struct `Entry`. The fields of one entry are stored consecutively.
     extra: Vec<ExtraField>,
     /// The assumptions that the reader made about the file, as sentences without a final period.
@@ -60,15 +60,16 @@ pub struct Transcript {
     /// Describes a problem that makes the file impossible to check, if there is one.
     pub(crate) fatal_problem: Option<String>,
     /// A message for the user about a response that the reader did not recognize. The message
-    /// suggests command-line options that define the response. Operations with an unrecognized
-    /// response are treated as indeterminate.
+    /// suggests command-line options that tell the reader what the response means. Operations with
+    /// an unrecognized response are treated as indeterminate.
     pub(crate) unknown_response_hint: Option<String>,
-    /// The line number of the first entry whose position had to be guessed because of a tie. In a
-    /// *tie*, one operation ends at exactly the time when another begins.
+    /// If entries have equal timestamps (a *tie*), the reader may have to guess their order. This
+    /// is the line number of the first entry whose position was guessed.
     pub(crate) first_ambiguous_tie: Option<u32>,
     /// Whether the file has only completions, and therefore no real-time order.
     pub(crate) lacks_invocations: bool,
-    /// Whether the file has any single-entry operation.
+    /// Whether the file has any single-entry operation. (The reader splits such an operation into
+    /// two entries.)
     has_single_entry_operations: bool,
     /// Whether any single-entry operation has an end time.
     has_end_times: bool,
@@ -80,31 +81,33 @@ pub struct Transcript {
     pub(crate) has_explicit_not_found: bool,
     /// The interned name of the time field.
     time_field_name: u32,
-    /// For each `Field` variant, whether any additional field has that meaning.
+    /// A `Field` is a meaning that a field can have, such as "key". For each meaning, this array
+    /// records whether any extra field has it.
     has_extra_field: [bool; field::FIELD_COUNT],
     pub(crate) dialect: Dialect,
     pub(crate) is_json: bool,
-    /// Whether the steps (micro-operations) of transactions may deviate from Jepsen's spelling, for
-    /// example by using uppercase.
+    /// Whether the file may use a different notation than Jepsen for transaction steps
+    /// (micro-operations). For example, their names may be in uppercase.
     has_nonstandard_steps: bool,
     time_normalizer: time::TimeNormalizer,
-    /// The line numbers of the skipped maps. The reader skips any map (JSON object) that is not an
-    /// operation, such as a file header.
+    /// The reader skips any map (JSON object) that is not an operation, such as a file header.
+    /// These are the line numbers of the skipped maps.
     skipped_lines: Vec<u32>,
     /// A skipped map at the start of the file may contain a nested list of operations. If so, this
     /// is the `jq` path to that list.
     nested_entries_path: Option<String>,
-    /// Caches the `Kind` for each distinct value of the entries' type field.
+    /// A cache that maps each value of the file's type field (Jepsen's `:type`) to a `Kind`.
     kind_cache: Vec<(Cell, Option<Kind>)>,
-    /// Caches the interned name for each distinct value of the entries' function field.
+    /// A cache that maps each value of the file's function field (Jepsen's `:f`) to an interned
+    /// name.
     function_cache: Vec<(Cell, u32)>,
 }
 
 /// The invocation or the completion of an operation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entry {
-    /// The process. At first, this is the value from the file. The reader later numbers the
-    /// clients, and from then on any non-integer value denotes the nemesis.
+    /// The process, initially as written in the file. The reader later replaces each client's name
+    /// with a number. From then on, any non-integer value denotes the nemesis.
     pub process: Cell,
     pub value: Cell,
     pub timestamp: Timestamp,
@@ -113,8 +116,8 @@ pub(crate) struct Entry {
     /// The index that the file gives this entry, or `NO_INDEX`.
     pub index: u32,
     line: u32,
-    /// The position of this entry's first additional field in `Transcript::extra`, or `u32::MAX` if
-    /// the entry has none.
+    /// The position of this entry's first extra field in `Transcript::extra`, or `u32::MAX` if the
+    /// entry has none.
     extra_start: u32,
     /// The reader splits a single-entry operation into an invocation and a completion. Both get the
     /// same ID, so that they can be paired again.
@@ -128,10 +131,10 @@ pub(crate) struct Entry {
     pub found_nothing: bool,
 }
 
-/// Keeps `Entry` small, because a history can have millions of entries.
+/// Checks that `Entry` stays small, because a history can have millions of entries.
 const _: () = assert!(size_of::<Entry>() <= 48);
 
-/// An additional field of an entry. See `Transcript::extra`.
+/// An extra field of an entry. See `Transcript::extra`.
 #[derive(Clone, Copy, Debug)]
 struct ExtraField {
     /// The `extra_start` of the entry that this field belongs to.
@@ -175,27 +178,27 @@ impl Transcript {
         self.entries.is_empty()
     }
 
-    /// Returns whether the file is in Jepsen's format. In that format, additional fields do not
-    /// affect the meaning of an entry.
+    /// Returns whether the file is in Jepsen's format. In that format, extra fields do not affect
+    /// the meaning of an entry.
     pub(crate) fn is_jepsen_format(&self) -> bool {
         !self.is_json && !self.has_single_entry_operations
     }
 
-    /// Returns whether any entry has an additional field with one of these meanings.
+    /// Returns whether any entry has an extra field with one of these meanings.
     pub(crate) fn has_any_field(&self, meanings: &[Field]) -> bool {
         meanings
             .iter()
             .any(|field| self.has_extra_field[*field as usize])
     }
 
-    /// Finds the entry's additional field that has the given meaning, and returns its value.
-    /// Returns `Cell::ABSENT` if there is no such field.
+    /// Finds the entry's extra field that has the given meaning, and returns its value. Returns
+    /// `Cell::ABSENT` if there is no such field.
     pub(crate) fn field_value(&self, entry: &Entry, meaning: Field) -> Cell {
         let position = self.field_position(entry, meaning);
         position.map_or(Cell::ABSENT, |position| self.extra[position].value)
     }
 
-    /// Finds the entry's additional field that has the given meaning, and returns its name.
+    /// Finds the entry's extra field that has the given meaning, and returns its name.
     pub(crate) fn field_name_for(&self, entry: &Entry, meaning: Field) -> Option<&str> {
         Some(
             self.cells
@@ -210,7 +213,6 @@ impl Transcript {
         Some(offset? + entry.extra_start as usize)
     }
 
-    /// Returns the additional fields of an entry.
     fn extra_fields(&self, entry: &Entry) -> impl Iterator<Item = &ExtraField> + Clone {
         let first = entry.extra_start;
         let fields = self.extra.get(first as usize..).unwrap_or_default();
@@ -219,8 +221,8 @@ impl Transcript {
             .take_while(move |field| field.entry_start == first)
     }
 
-    /// Appends the additional fields of an entry to `extra`. Returns the position of the first
-    /// appended field, or `u32::MAX` if `fields` is empty.
+    /// Appends the extra fields of an entry to `extra`. Returns the position of the first appended
+    /// field, or `u32::MAX` if `fields` is empty.
     fn push_extra_fields(&mut self, fields: impl Iterator<Item = (ResolvedField, Cell)>) -> u32 {
         let first = self.extra.len() as u32;
         for (ResolvedField { field, name, .. }, value) in fields {

@@ -1,5 +1,5 @@
-//! Pairs the invocations and completions of a *transcript* (a parsed history). Also creates relaxed
-//! copies of a transcript, in which more operations are concurrent.
+//! Pairs the invocations and completions of a *transcript* (a parsed history). Also creates
+//! modified copies of a transcript, in which more operations are concurrent.
 
 use foldhash::HashMap;
 
@@ -7,13 +7,15 @@ use super::{Entry, NO_INDEX, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
-/// Returns the position of each entry's counterpart. The counterpart of an invocation is its
-/// completion, and vice versa. An unmatched entry is its own counterpart. Also returns whether each
-/// client alternates between invocations and completions.
+/// Pairs invocations with completions, and returns `(counterparts, is_well_formed)`.
 ///
-/// `are_clients_numbered` says whether the clients have been assigned their numbers. Until then,
-/// their entries cannot be told apart from the entries of the nemesis. So if the flag is false, an
-/// `info` entry without an invocation is allowed, because it may belong to the nemesis.
+/// `counterparts[i]` is the position of the entry that is paired with entry `i`, or `i` itself if
+/// that entry is unpaired. `is_well_formed` is `true` if every client alternates between
+/// invocations and completions.
+///
+/// Set `are_clients_numbered` if every client has a numeric ID, which distinguishes it from the
+/// nemesis. The nemesis's entries are then skipped. Otherwise any entry might belong to the
+/// nemesis, so an `info` entry without an invocation counts as well-formed.
 pub(super) fn pairs(entries: &[Entry], are_clients_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
     let mut open_invocations: HashMap<u64, u32> = HashMap::default();
@@ -36,7 +38,7 @@ pub(super) fn pairs(entries: &[Entry], are_clients_numbered: bool) -> (Vec<u32>,
     (counterparts, is_well_formed)
 }
 
-/// Returns a client ID that only the operation at `position` uses. A client runs one operation at a
+/// Returns a unique client ID for the operation at `position`. A client runs one operation at a
 /// time, so two operations can overlap only if their client IDs differ. The ID is returned as a
 /// `Cell`, a compact handle to a value.
 pub(super) fn dedicated_client(position: usize) -> Cell {
@@ -49,9 +51,9 @@ impl Transcript {
         pairs(&self.entries, true)
     }
 
-    /// Returns a copy of this transcript with an invocation added for each entry. This transcript
-    /// must have only completions. If a single client performed all operations, the operations stay
-    /// sequential. Otherwise they all become concurrent.
+    /// Returns a copy of this transcript in which each completion has an invocation. The original
+    /// must contain only completions. If a single client performed all operations, the operations
+    /// stay sequential. Otherwise they all become concurrent.
     pub(crate) fn with_invocations(&self) -> Transcript {
         let is_sequential = self.entries.is_sorted_by(|a, b| a.process == b.process);
         let mut transcript = self.clone();

@@ -66,8 +66,8 @@ impl Transcript {
         Transcript::from_table(dialect, source::parse(notation, input)?)
     }
 
-    /// Builds a transcript from the parsed text. The dialect is inferred piece by piece. Each piece
-    /// is applied right away, because later inferences depend on the result.
+    /// Builds a transcript from the parsed text. Inference and interpretation alternate: each part
+    /// of the dialect is applied as soon as it is inferred, because later inferences depend on it.
     pub(super) fn from_table(user_dialect: &Dialect, table: Table) -> Result<Transcript> {
         let dialect = infer::infer_dialect(&table, user_dialect);
         let mut transcript = apply::build_transcript(table, dialect)?;
@@ -80,8 +80,8 @@ impl Transcript {
         transcript.apply_order_by_time()?;
         transcript.fill_in_and_filter()?;
 
-        // An answer field holds an operation's response, in files that keep the response separate
-        // from the value field.
+        // Some files keep an operation's response in an *answer field*, which is separate from the
+        // value field.
         if transcript.has_any_field(&[Field::Answer]) {
             // For each completion, `counterparts` gives the position of its invocation.
             let (counterparts, _) = transcript.pairs();
@@ -103,7 +103,7 @@ impl Transcript {
         if self.has_any_field(&[Status, Success, Condition, Failure, Indeterminate, Found])
             || (self.has_any_field(&[Error]) && !are_errors_informational)
         {
-            // A signal is the outcome that a value in one of these fields indicates.
+            // `signals` maps each value of these fields to the outcome that the value indicates.
             let signals = self.infer_signals();
             self.apply_signals(&signals);
         }

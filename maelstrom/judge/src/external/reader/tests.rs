@@ -26,7 +26,7 @@ fn to_edn_lines(history: &History) -> String {
     history.to_lines(Operation::edn_line)
 }
 
-/// Reads a text that must be rejected. Returns the error message, including all its causes.
+/// Asserts that the reader rejects `text`. Returns the error message, including all its causes.
 fn error_message(text: &str) -> String {
     format!("{:#}", read(text).expect_err(text))
 }
@@ -145,6 +145,7 @@ fn unreadable_history_or_bad_field_mapping_is_rejected_with_advice() {
     }
     let mut dialect = Dialect::default();
     dialect.set_field("key", "topik").unwrap();
+    // `read_in` reads a history that is written in the given dialect.
     let error = super::Transcript::read_in(&dialect, EDN.as_bytes()).unwrap_err();
     assert!(
         error.to_string().contains("\"topik\", and no entry has"),
@@ -257,9 +258,10 @@ fn named_clients_are_given_numbers() {
         .collect();
     assert_eq!(processes, ["0", "1", "0", ":nemesis"]);
     // If a history has both numbered and named processes, a named process is normally treated as
-    // the nemesis. It is a client only if it successfully calls a function that a numbered process
-    // also calls. Here "a" is a client because it completes a read, and "b" is not a client. So
-    // there are three client entries: two from "a", and one from process 0.
+    // the nemesis. To count as a client, it must successfully call a function that a numbered
+    // process also calls. Here that function is `read`. The read of "a" succeeds and the read of
+    // "b" never completes, so only "a" is a client. That gives three client entries: two from "a",
+    // and one from process 0.
     let mixed_text = format!("{text} {{:type :invoke, :f :read, :process 0}}");
     let history = read(&mixed_text).unwrap();
     assert_eq!(history.clients().count(), 3);
@@ -313,9 +315,9 @@ fn unix_timestamps_become_relative_to_the_first_entry() {
     }
 }
 
-/// In a Kafka history, a poll returns a map from keys to messages. JSON turns the keys of that map
-/// into strings, so the reader converts them back to numbers if the `send` operations use numeric
-/// keys.
+/// In a Kafka history, a poll returns a map from keys to messages. In JSON, the keys of that map
+/// are always strings. If the `send` operations use numeric keys, the reader converts those strings
+/// back to numbers.
 #[test]
 fn keys_in_json_polls_get_the_same_type_as_keys_in_sends() {
     let text = r#"{"type": "ok", "process": 0, "f": "send", "value": [["send", 9, [0, 1]]]}
@@ -403,7 +405,7 @@ fn parallel_parsing_matches_sequential_parsing() {
     }
 }
 
-/// The reader reads its input in chunks. This entry is 2 MiB long, so it spans several chunks.
+/// The input is read in chunks. The test's first entry is 2 MiB long, so it spans several chunks.
 #[test]
 fn entry_larger_than_a_chunk_is_parsed() {
     let value = "7 ".repeat(1 << 20);

@@ -7,8 +7,8 @@ use super::Entry;
 use super::field::TIME_UNITS;
 use crate::edn::{Cell, Cells, Instant, Value, look_up, parse_nanos_since_midnight};
 
-/// A table of `(threshold, unit)` pairs for guessing the unit of a Unix timestamp. A timestamp gets the unit of the
-/// highest threshold that it reaches.
+/// A table of `(threshold, unit)` pairs for guessing the unit of a Unix timestamp. The thresholds decrease, and the
+/// first one that the timestamp reaches determines the unit.
 const UNIX_TIME_UNITS: [(i64, i64); 3] = [
     (100_000_000_000_000_000, 1),
     (100_000_000_000_000, 1_000),
@@ -17,20 +17,22 @@ const UNIX_TIME_UNITS: [(i64, i64); 3] = [
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
-/// The maximum number of seconds that fits in a [`Timestamp`]. As a Unix timestamp, this value falls
-/// in the year 2096.
+/// The largest time that a [`Timestamp`] can safely hold, in seconds. As a Unix timestamp, this value falls in the year
+/// 2096.
 const MAX_SECONDS: f64 = 4e9;
 
-/// An end time at or above this value means that the operation never ended. Unix timestamps in
-/// nanoseconds reach this value in the year 2115.
+/// If an operation's end time is at least this value, the operation never ended. Unix timestamps in nanoseconds reach
+/// this value in the year 2115.
 const NEVER_THRESHOLD: f64 = 4.6e18;
 
 /// The time of an entry, in nanoseconds.
 ///
 /// Until `TimeNormalizer::finalize` runs, the value has a temporary encoding: the time is shifted left by one bit, and
-/// the lowest bit is a flag. The flag is set if the file gave the time as a fractional number. Such a time is already
-/// in nanoseconds. An integer time without a unit is converted only by `finalize`, using the unit of the file's
-/// fractional times.
+/// the lowest bit is a flag. The flag is set for a *fractional time*, which the file wrote as a number such as `1.5`.
+///
+/// A fractional time is converted to nanoseconds immediately, and its unit is guessed if necessary. An integer time
+/// without a unit is converted later, by `finalize`. If the file specifies no units at all, such a time gets the unit
+/// that was guessed for the fractional times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp(i64);
 
@@ -105,8 +107,8 @@ impl RawTime {
             )
         };
         let time_of_day = || parse_nanos_since_midnight(text).filter(|_| text.contains(':'));
-        // Accept two Go formats. Go's logger writes dates with slashes, and Go's `time.Time` appends the name of the
-        // time zone.
+        // Also accept dates from Go programs. Go's logger writes dates with slashes, and Go's `time.Time` appends the
+        // name of the time zone.
         let date = text.trim_end_matches(" UTC").replace('/', "-");
         let date = Instant::parse(&date).map(|instant| instant.0);
         let nanos = date.or_else(time_of_day).or_else(from_seconds_and_nanos)?;
@@ -144,8 +146,7 @@ impl RawTime {
             (None, None) => (1, 1),
             (unit, duration_unit) => (unit.or(guessed_time_unit)?, duration_unit?),
         };
-        // Round the duration up, because making an operation longer can never cause a false
-        // anomaly.
+        // Round the duration up, because a longer operation never makes a valid history look invalid.
         let duration_in_time_units = duration.as_float() * duration_unit as f64 / unit as f64;
         let number = match self.number {
             Number::Integer(n)
@@ -161,14 +162,14 @@ impl RawTime {
     }
 }
 
-/// Collects evidence about the unit of a file's times, and normalizes the times.
+/// Infers the unit of the times in a file, and converts the times to nanoseconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct TimeNormalizer {
     /// Whether the unit of at least one time is known. For example, a field's name may specify the unit, or the time
     /// may be a date.
     has_unit: bool,
-    /// The assumed unit of fractional times that specify no unit. It is guessed from the first such time. The guess is
-    /// seconds, or a smaller unit if the number is too large to be seconds.
+    /// The unit to assume if a fractional time has none. It is guessed from the first such time. The guess is seconds,
+    /// or a smaller unit if the number is too large to be seconds.
     unit_of_fractional_times: Option<i64>,
 }
 
@@ -201,8 +202,8 @@ impl TimeNormalizer {
         Timestamp(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
-    /// Converts all times to nanoseconds since the start of the run. If the times are Unix
-    /// timestamps, the run starts at the earliest one. Otherwise it starts at time 0.
+    /// Converts all times to nanoseconds since the start of the run. If the times are Unix timestamps, the run starts
+    /// at the earliest timestamp. Otherwise it starts at time 0.
     pub fn finalize(self, entries: &mut [Entry]) {
         let mut earliest = i64::MAX;
         for timestamp in known_timestamps(entries) {

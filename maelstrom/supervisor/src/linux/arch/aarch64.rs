@@ -1,4 +1,4 @@
-//! Registers, system calls and machine code of aarch64.
+//! Defines the registers, system calls and machine code that are specific to aarch64.
 //!
 //! A *guest* is a program that the supervisor runs under ptrace, in virtual time. The supervisor maps a *shared memory*
 //! region into each guest process. That region holds the virtual clocks and a copy of this file's assembly code.
@@ -14,17 +14,20 @@ use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
 
-/// The address of the shared memory in every guest process. The region cannot go below the program's code, because a Go
-/// program's code starts at only 64 KiB. This address is above the JVM's compressed heap, and below both Go's heap and
-/// the shadow memory of AddressSanitizer. The address is valid in a 39-bit address space and with any page size.
+/// The address of the shared memory in every guest process.
+///
+/// The region does not fit below the program's code, because Go places its code only 64 KiB into the address space. The
+/// chosen address is above the JVM's compressed heap, and below both Go's heap and the shadow memory of
+/// AddressSanitizer. The address is valid in a 39-bit address space and with any page size.
 pub const SHARED_ADDRESS: u64 = 0xf_0000_0000;
 
-/// Whether all kernel versions can make a read of the CPU's timestamp counter raise `SIGSEGV`. On aarch64, only Linux
-/// 6.12 and later can.
+/// Whether every kernel version can trap reads of the CPU's timestamp counter by raising `SIGSEGV`. On aarch64, this
+/// requires Linux 6.12 or later.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = false;
 
 /// The CPU feature bits in `AT_HWCAP2` that are hidden from a guest. The only such bit is `HWCAP2_RNG`, which
-/// advertises the random number instruction `rndr`. That instruction cannot be trapped, so a guest must not use it.
+/// advertises the random number instruction `rndr`. The supervisor cannot trap that instruction to make it
+/// deterministic.
 pub const HIDDEN_HWCAP2: u64 = 1 << 16;
 
 pub const FSTATAT: Sysno = Sysno::fstatat;
@@ -38,11 +41,11 @@ pub const TRAP: [u8; 4] = [0, 0, 0x20, 0xd4];
 /// `svc #0; brk #0`: performs one system call and stops.
 pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
 
-/// The machine code that replaces libstdc++'s source of random numbers. None is needed on aarch64, where libstdc++ gets
-/// its random numbers from the kernel.
+/// The machine code that replaces libstdc++'s source of random numbers. No replacement is needed on aarch64, where
+/// libstdc++ gets its random numbers from the kernel.
 pub const RANDOM_FUNCTION: Option<&[u8]> = None;
 
-/// The vDSO functions that the assembly code below replaces. The replacements appear in the same order.
+/// The vDSO functions that the assembly code below replaces. The replacements are defined in this order.
 pub const VDSO_FUNCTIONS: [&str; 3] = [
     "__kernel_clock_gettime",
     "__kernel_gettimeofday",
@@ -52,14 +55,14 @@ pub const VDSO_FUNCTIONS: [&str; 3] = [
 /// The number of functions in the assembly code below.
 pub(super) const FUNCTION_COUNT: usize = VDSO_FUNCTIONS.len();
 
-/// The register set that holds the number of the current system call.
+/// The ID of the ptrace register set that holds the current system call number.
 const NT_ARM_SYSTEM_CALL: i32 = 0x404;
 
 /// The size of every instruction, in bytes.
 const INSTRUCTION_SIZE: u64 = 4;
 
 // The supervisor stores this code as data, and only guests execute it. Each function gets a slot of `FUNCTION_SIZE`
-// bytes. If a function outgrows its slot, the following `.org` directive fails the build.
+// bytes. If a function outgrows its slot, the `.org` directive after the function causes a build error.
 std::arch::global_asm!(
     ".pushsection .rodata",
     ".p2align 2",
@@ -90,7 +93,7 @@ std::arch::global_asm!(
     "stp x12, x10, [x0]; mov x0, #0; ret",
     "2: mov x8, #169; svc #0; ret",
     ".org eddy_supervisor_code + 2 * {size}",
-    // getrandom fails with ENOSYS, so that its callers use the system call.
+    // getrandom: always returns ENOSYS, which makes its callers fall back to the system call.
     "mov x0, #-38; ret",
     ".org eddy_supervisor_code + 3 * {size}",
     ".popsection",
@@ -133,9 +136,9 @@ pub fn legacy_call(_: Sysno) -> Option<LegacyCall> {
 
 /// The registers of a stopped thread.
 ///
-/// When a thread stops at the entry or exit of a system call, the kernel replaces the reported value of `x7` with a
-/// flag, and ignores writes to `x7`. If the registers were read at such a stop, do not write them back at another kind
-/// of stop. Doing so would overwrite the real `x7` with the flag.
+/// When a thread stops at the entry or exit of a system call, the kernel does not report the real `x7`. It reports an
+/// entry/exit flag instead, and ignores writes to `x7`. If the registers were read at such a stop, do not write them
+/// back at another kind of stop. Doing so would overwrite the real `x7` with the flag.
 #[derive(Clone, Copy)]
 pub struct Registers {
     /// The register set `NT_PRSTATUS`.
@@ -146,8 +149,8 @@ pub struct Registers {
 }
 
 impl Registers {
-    /// Returns the ID and the value of a register set that must be written along with the general registers. On
-    /// aarch64, this is the system call number, where -1 means no call.
+    /// Returns `(ID, value)` for an extra ptrace register set, which must be written along with the general registers.
+    /// On aarch64, the value is the system call number, or -1 for no call.
     pub fn extra_register_set(&self) -> Option<(i32, i32)> {
         let number = if self.is_outside_call {
             -1
@@ -157,13 +160,12 @@ impl Registers {
         Some((NT_ARM_SYSTEM_CALL, number))
     }
 
-    /// Returns the current system call and its arguments. The arguments have the same order on all architectures.
+    /// Returns the current system call and its arguments. The arguments are always returned in the x86-64 order.
     /// Returns `None` if the call's number is unknown.
     pub(super) fn portable_call(&self) -> Option<(Sysno, [u64; 6])> {
         let [a, b, c, d, e, f, _, _, number, ..] = self.general.regs;
         Some(match Sysno::new(number as u32 as usize)? {
-            // Swap two arguments to get the order of x86-64, where the child's TID pointer comes before the thread
-            // pointer.
+            // On x86-64, the child's TID pointer comes before the thread pointer, so swap these two arguments.
             Sysno::clone => (Sysno::clone, [a, b, c, e, d, f]),
             call => (call, [a, b, c, d, e, f]),
         })

@@ -1,5 +1,5 @@
-//! Finds the atomic instructions in aarch64 code. The supervisor, which runs a program under ptrace, sets breakpoints
-//! around these instructions. It can then pause a thread that is acquiring or releasing a lock.
+//! Finds the atomic instructions in aarch64 code. The supervisor runs the program under ptrace, and sets breakpoints
+//! around these instructions. The breakpoints let it pause a thread that is acquiring or releasing a lock.
 
 /// The bit pattern of one kind of instruction. The fields are a bit mask and the expected value of the masked bits.
 struct Pattern(u32, u32);
@@ -17,15 +17,16 @@ impl Pattern {
     }
 }
 
-/// Returns the offsets at which to set breakpoints in the machine code of a function. Returns `None` if the length of
-/// the code is not a multiple of 4 bytes, the size of an instruction.
+/// Takes the machine code of a function, and returns the offsets at which to set breakpoints. Returns `None` if the
+/// length of the code is not a multiple of 4 bytes, the size of an instruction.
 ///
-/// There is a breakpoint before each atomic operation. There is a second breakpoint after the operations that are
-/// commonly used to release a lock: an add, a swap, a store-release, and a loop of load-exclusive and store-exclusive.
+/// Each atomic operation gets a breakpoint before it. Some operations also get a breakpoint after them, because they
+/// are commonly used to release a lock. These are add, swap, store-release, and the load-exclusive/store-exclusive
+/// loop.
 pub fn points_around_atomics(code: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
-    // Go stores constants at the end of a function, and a breakpoint would corrupt them. Whenever the loop discovers
-    // such a constant, it lowers `end` to exclude the constant.
+    // The Go compiler puts constants at the end of a function, and a breakpoint would corrupt them. Whenever the scan
+    // finds a reference to such a constant, it lowers `end` to exclude the constant.
     let mut end = code.len();
     let mut offset = 0;
     while offset < end {
@@ -39,9 +40,9 @@ pub fn points_around_atomics(code: &[u8]) -> Option<Vec<usize>> {
             // The next instruction is the branch that retries a failed store. Put the breakpoint after that branch.
             offsets.push(offset + 8);
         } else if is_kind(LOAD_LITERAL) {
-            // This instruction loads a constant that is stored `distance` bytes ahead, so the code ends there at the
-            // latest. The distance is signed, but is decoded here as unsigned. A negative distance thus becomes very
-            // large, and leaves `end` unchanged.
+            // This instruction loads a constant from `distance` bytes ahead. The function's instructions must end
+            // before that constant. The distance is signed, but is decoded here as unsigned. A negative distance thus
+            // becomes very large, and leaves `end` unchanged.
             let distance = 4 * (instruction >> 5 & 0x7_ffff) as usize;
             end = end.min(offset + distance);
         }

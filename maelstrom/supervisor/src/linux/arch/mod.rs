@@ -1,9 +1,9 @@
 //! Everything that depends on the processor architecture. Each architecture must provide all the items that this module
 //! re-exports.
 //!
-//! Some system calls exist only on certain architectures, or take their arguments in a different order.
-//! [`Registers::call`] translates them into portable equivalents, so the rest of the supervisor can ignore these
-//! differences. The only exceptions are the calls in [`LegacyCall`].
+//! Some system calls exist only on certain architectures, and the argument order of others varies by architecture.
+//! [`Registers::call`] translates such calls into portable equivalents, so that the rest of the supervisor can ignore
+//! the differences. Only the calls in [`LegacyCall`] cannot be translated.
 
 #[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
 #[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]
@@ -33,9 +33,8 @@ pub enum LegacyCall {
     SetTimes(usize),
 }
 
-/// The number of bytes of machine code that [`fast_path_patch`] examines to recognize a system call site in Go's
-/// runtime. The resulting patch redirects the site to a *fast path*: code that handles common cases without making the
-/// system call.
+/// [`fast_path_patch`] examines this many bytes of machine code to recognize a place where Go's runtime makes a system
+/// call. The patch redirects that call to a *fast path*, which handles common cases without making the system call.
 pub const CALL_SITE_SIZE: usize = 16;
 
 /// The number of bytes reserved for each function in [`shared_code`].
@@ -54,8 +53,8 @@ unsafe extern "C" {
     safe static eddy_supervisor_code: [u8; CODE_SIZE];
 }
 
-/// Returns the machine code that is mapped at [`SHARED_ADDRESS`] in every supervised process. It contains the fast
-/// paths and the functions that replace the [`VDSO_FUNCTIONS`].
+/// Returns the machine code that is mapped at [`SHARED_ADDRESS`] in every supervised process. The code contains the
+/// fast paths, as well as replacements for the [`VDSO_FUNCTIONS`].
 pub fn shared_code() -> &'static [u8] {
     &eddy_supervisor_code
 }
@@ -66,7 +65,7 @@ impl Registers {
         self.portable_call().map(|(call, _)| call)
     }
 
-    /// Returns the arguments of [`call`](Registers::call).
+    /// Returns the arguments of the system call that [`call`](Registers::call) reports.
     pub fn arguments(&self) -> [u64; 6] {
         self.portable_call()
             .map_or([0; 6], |(_, arguments)| arguments)

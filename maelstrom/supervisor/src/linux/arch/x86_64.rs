@@ -1,7 +1,7 @@
 //! Registers, system calls and machine code of x86-64.
 //!
-//! A *guest* is a supervised program. The supervisor maps a *shared memory* region into each guest process. That region
-//! holds the guest's virtual clocks and a copy of this file's assembly code.
+//! The *supervisor* runs a program, the *guest*, under ptrace. The supervisor maps a *shared memory* region into each
+//! guest process. That region holds the guest's virtual clocks and a copy of this file's assembly code.
 
 use std::io;
 
@@ -15,11 +15,11 @@ use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
 
-/// The address of the shared memory in every guest process. The address is free, because linkers place programs at
-/// higher addresses.
+/// The address of the shared memory in every guest process. Nothing else is mapped there, because linkers place
+/// programs at higher addresses.
 pub const SHARED_ADDRESS: u64 = 0x10_0000;
 
-/// Whether all kernel versions can make a read of the CPU's timestamp counter raise `SIGSEGV`.
+/// Whether every kernel version can trap reads of the CPU's timestamp counter. A trapped read raises `SIGSEGV`.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = true;
 
 /// The CPU feature bits in `AT_HWCAP2` that are hidden from a guest. On x86-64, none need to be hidden.
@@ -60,11 +60,11 @@ pub const VDSO_FUNCTIONS: [&str; 5] = [
     "__vdso_getrandom",
 ];
 
-/// The machine code with which Go's `runtime.futex` and `runtime.usleep` make their system calls. Each sequence loads
-/// the call's last argument, and ends with `mov eax, number; syscall`, where `number` is the system call number.
+/// The machine code of the system call sites in Go's `runtime.futex` and `runtime.usleep`. Each site loads the call's
+/// last argument, and ends with `mov eax, number; syscall`, where `number` is the system call number.
 ///
-/// The supervisor patches these call sites to call *fast paths*, which handle common cases without a system call. In
-/// the assembly code below, the fast paths come after the vDSO functions.
+/// The supervisor redirects these sites to *fast paths*, which handle common cases without a system call. In the
+/// assembly code below, the fast paths come after the vDSO functions.
 #[rustfmt::skip]
 const GO_CALL_SITES: [&[u8]; 2] = [
     &[0x44, 0x8b, 0x4c, 0x24, 0x28, 0xb8, 202, 0, 0, 0, 0x0f, 0x05],
@@ -76,6 +76,9 @@ pub(super) const FUNCTION_COUNT: usize = VDSO_FUNCTIONS.len() + GO_CALL_SITES.le
 
 // The supervisor stores this code as data, and only guests execute it. Each `.org` directive pads a function to
 // `FUNCTION_SIZE` bytes, and causes a build error if the function is longer than that.
+//
+// Each clock read decrements the counter `reads_left`. Once that counter is negative, the clock functions make the real
+// system call. This lets the supervisor detect a thread that spins on the clock.
 std::arch::global_asm!(
     ".pushsection .rodata",
     ".globl eddy_supervisor_code",
@@ -132,7 +135,8 @@ std::arch::global_asm!(
     "xor eax, eax; add qword ptr [rsp], 2; ret",
     "2: mov eax, 202; ret",
     ".org eddy_supervisor_code + 6 * {size}",
-    // nanosleep: skip a short sleep by advancing the clocks. This applies only if no recorded wake-up is pending.
+    // nanosleep: skip a short sleep by advancing the clocks. If a recorded futex wake-up is still pending, make the
+    // real system call instead.
     "cmp qword ptr [{wake_count}], 0; jne 2f",
     "cmp qword ptr [rdi], 0; jne 2f",
     "mov rax, [rdi + 8]; cmp rax, {short_sleep}; ja 2f",
@@ -163,8 +167,8 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
     vec![0xb8, a, b, c, d, 0xff, 0xe0]
 }
 
-/// Returns the address and the bytes of a patch that makes a call site use its fast path. `code` is the machine code
-/// just before the address `end`.
+/// Builds a patch that redirects a call site to its fast path. Returns the address to patch and the bytes to write
+/// there. `code` is the machine code just before the address `end`.
 ///
 /// Returns `None` if `code` does not end with a known call site. Also returns `None` for position-independent programs,
 /// which are loaded too far from the shared memory for a relative call.
@@ -177,15 +181,15 @@ pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     Some((syscall_address - 5, vec![0xe8, a, b, c, d]))
 }
 
-/// Identifies the legacy system calls that need their own handling, because no modern call takes the same arguments.
-/// Returns `None` for any other call.
+/// Recognizes the legacy system calls that `modern_equivalent` cannot translate, because no modern call takes the same
+/// arguments. Returns `None` for any other call.
 pub fn legacy_call(call: Sysno) -> Option<LegacyCall> {
     Some(match call {
         Sysno::alarm => LegacyCall::Alarm,
         Sysno::poll => LegacyCall::Poll,
         Sysno::select => LegacyCall::Select,
         Sysno::time => LegacyCall::Time,
-        // The number is the index of the path argument.
+        // `SetTimes` holds the index of the call's path argument.
         Sysno::utime | Sysno::utimes => LegacyCall::SetTimes(0),
         Sysno::futimesat => LegacyCall::SetTimes(1),
         _ => return None,
@@ -290,7 +294,8 @@ impl Registers {
         self
     }
 
-    /// Sets the registers so that the thread makes the system call `call`. Missing arguments are zero.
+    /// Sets the registers so that the thread makes the system call `call`. `arguments` is padded with zeros to six
+    /// values.
     pub fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         let r = &mut self.general;
         (r.rax, r.orig_rax) = (call.id() as u64, call.id() as u64);
@@ -299,8 +304,8 @@ impl Registers {
         self
     }
 
-    /// Sets only the register that holds the result of the current system call. The kernel can still restart the call
-    /// afterward, whereas `with_return` prevents a restart.
+    /// Sets the result register of the current system call, and nothing else. The kernel may still restart the call. To
+    /// prevent a restart, use `with_return`.
     pub fn with_result(mut self, result: i64) -> Registers {
         self.general.rax = result as u64;
         self
@@ -319,8 +324,9 @@ impl Registers {
         self.with_return(self.general.orig_rax as i64)
     }
 
-    /// Emulates the instruction at the start of `code` if it is `rdtsc` or `rdtscp`. `counter` is the value that the
-    /// instruction should return, in nanoseconds. Returns the resulting registers, or `None` for any other instruction.
+    /// Emulates the instruction at the start of `code` if it is `rdtsc` or `rdtscp`. `counter` is the emulated
+    /// timestamp counter, which counts nanoseconds. Returns the resulting registers, or `None` for any other
+    /// instruction.
     pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         let r = &mut self.general;
         match code {

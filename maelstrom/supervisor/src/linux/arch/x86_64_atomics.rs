@@ -8,9 +8,11 @@ const LOCK_PREFIX: u8 = 0xf0;
 const OPERAND_SIZE_PREFIX: u8 = 0x66;
 const REX_WIDE: u8 = 0x08;
 
-/// Returns the offsets at which to set breakpoints in a function's code. Each atomic instruction gets a breakpoint. An
-/// atomic add or swap can release a lock, so the instruction after it also gets a breakpoint. Returns `None` if the
-/// function cannot be decoded completely.
+/// Returns the offsets at which to set breakpoints in a function's code. Returns `None` if the function cannot be
+/// decoded completely.
+///
+/// Each atomic instruction gets a breakpoint. An atomic add or swap may release a lock, so the next instruction gets a
+/// breakpoint too. That breakpoint lets the supervisor pause a thread just after the release.
 pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     let mut start = 0;
@@ -33,7 +35,7 @@ struct Instruction {
     atomic: Option<Atomic>,
 }
 
-/// The atomic instructions that get breakpoints. Each of them returns the value that the memory held before. Other
+/// The kinds of atomic instruction that get breakpoints: those that return the old value of the memory location. Other
 /// atomic instructions are ignored, because they mostly update reference counts.
 enum Atomic {
     CompareAndSwap,
@@ -44,7 +46,7 @@ enum Atomic {
 enum Operands {
     /// An immediate value of this many bytes.
     Immediate(usize),
-    /// A ModR/M byte and any addressing bytes, followed by an immediate value of this many bytes.
+    /// A ModR/M byte, an optional SIB byte and displacement, and then an immediate value of this many bytes.
     ModRm(usize),
 }
 
@@ -58,8 +60,8 @@ fn decode(code: &[u8]) -> Option<Instruction> {
         )
     };
     let (prefixes, rest) = code.split_at(code.iter().take_while(is_prefix).count());
-    // An escape sequence or a VEX/EVEX prefix selects one of the opcode maps (the tables of opcodes). Determine the
-    // map, and the number of bytes that select it.
+    // x86 has several opcode tables, called *maps*. An escape sequence or a VEX/EVEX prefix selects the map.
+    // `escape_length` is the length of that sequence or prefix, in bytes.
     let (map, escape_length) = match *rest {
         [0x0f, 0x38, ..] => (2, 2),
         [0x0f, 0x3a, ..] => (3, 2),
@@ -100,7 +102,8 @@ fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Optio
     let is_64_bit = matches!(prefixes.last(), Some(rex @ 0x40..=0x4f) if rex & REX_WIDE != 0);
     let is_16_bit = prefixes.contains(&OPERAND_SIZE_PREFIX) && !is_64_bit;
     let immediate_size = if is_16_bit { 2 } else { 4 };
-    // `test`, `not`, `neg`, `mul` and `div` share an opcode, but only `test` has an immediate value.
+    // `test`, `not`, `neg`, `mul` and `div` share the opcodes 0xf6 and 0xf7, but only `test` has an immediate value.
+    // Bits 3 to 5 of the ModR/M byte tell these instructions apart.
     let is_test = operand_bytes
         .first()
         .is_some_and(|mod_rm| mod_rm >> 3 & 7 < 2);

@@ -3,7 +3,8 @@
 //!
 //! A *guest* is a supervised program. In each handler, `id` identifies the guest thread that made the call. A *mounted
 //! directory* is a real directory that guests see under a fixed path, with virtual timestamps. The *scratch space* is
-//! an area of guest memory. When the supervisor rewrites an argument of a call, it stores the new data there.
+//! an area of guest memory, divided into numbered slots. When the supervisor rewrites an argument of a call, it stores
+//! the new data in a slot. To let a call *proceed* is to let the kernel execute it unchanged.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -30,16 +31,17 @@ const STATX_INODE_OFFSET: u64 = 32;
 const STATX_TIMES_OFFSET: u64 = 64;
 const STATX_DEVICE_OFFSET: u64 = 136;
 
-/// A guest may read its virtual clock and use the result as a file's timestamp. A timestamp is assumed to come from
-/// that clock if it is within this tolerance of the guest's current time. The real file then gets the real time
-/// instead.
+/// A guest may read its virtual clock and set a file's timestamp to that time. A timestamp is assumed to come from the
+/// virtual clock if it differs from the current virtual time by less than this tolerance. The file on disk then gets
+/// the current real time instead.
 ///
 /// The assumption can be wrong if the guest copies a timestamp from another file. The only consequence is that the
 /// copied timestamp is also replaced with the real time.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 
 impl Guest {
-    /// Handles `openat`. Files that would reveal the real machine are hidden, or replaced with simulated contents.
+    /// Handles `openat`. If a file would reveal details of the real machine, the handler hides the file or substitutes
+    /// simulated contents.
     pub(super) fn handle_open(&mut self, id: Id) -> HandlerResult {
         let mut call = self.translate_paths(id, Sysno::openat)?;
         let flags = call.arguments[2] as i32;
@@ -66,8 +68,9 @@ impl Guest {
         {
             return self.open_fifo(id, &call, &path, Inode::from(fifo));
         }
-        // Opening a file with `O_APPEND` counts as a write, because the supervisor may not see the later writes. Small
-        // writes to stdout and stderr are not traced, even if a shell has redirected those streams to a file.
+        // Opening a file with `O_APPEND` counts as a write, because the supervisor may not see the later writes. The
+        // supervisor does not intercept small writes to stdout and stderr, even if a shell has redirected those streams
+        // to a file.
         let modifying_flags = match existing_file {
             Some(_) => libc::O_TRUNC | libc::O_APPEND,
             None => libc::O_CREAT,
@@ -80,12 +83,13 @@ impl Guest {
         match existing_file {
             _ if result < 0 => {}
             Some(file) => mounts.record_write(Inode::from(&file), now),
+            // `record_creation` returns `false` if the new file is outside the mounted directories.
             None => self.has_created_real_files |= !mounts.record_creation(&path, now),
         }
         Ok(Outcome::returning(result))
     }
 
-    /// Handles a non-blocking call that modifies a file. `fd` is the file's descriptor.
+    /// Handles a call that modifies a file and cannot block, such as `ftruncate`. `fd` is the file's descriptor.
     pub(super) fn handle_file_change(&mut self, id: Id, fd: u64) -> HandlerResult {
         Ok(self.record_write(&self.descriptor(id, fd)?))
     }
@@ -148,8 +152,9 @@ impl Guest {
         Ok(Outcome::returning(0))
     }
 
-    /// Handles `utimensat`. The guest's current virtual time is never written to the real file system. The virtual
-    /// clock is set to a date in the past, so tools that run later would consider the file stale.
+    /// Handles `utimensat`. If the guest sets a timestamp to its current virtual time, the file on disk gets the real
+    /// time instead. The virtual clock shows a date in the past, so a virtual timestamp would make the file look stale
+    /// to other tools.
     pub(super) fn handle_utimensat(&mut self, id: Id) -> HandlerResult {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate_paths(id, Sysno::utimensat)?;
@@ -200,6 +205,7 @@ impl Guest {
         let (tracee, [fd, address, capacity, ..]) = self.tracee_and_arguments(id);
         let directory = self.descriptor(id, fd)?;
         let inode = Inode::from(&directory.stat);
+        // Only a mounted directory has virtual timestamps. Leave all other directories to the kernel.
         if self.shared.mounts.borrow_mut().times(inode).is_none() {
             return Ok(Outcome::PROCEED);
         }
@@ -237,8 +243,8 @@ impl Guest {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Entry {
     /// The directory position at which reading resumes after this entry. As on ext4, the position is a hash of the
-    /// entry's name, so it stays valid when other entries are added or removed. Entries are sorted by this hash, not
-    /// alphabetically.
+    /// entry's name, so the position stays valid when other entries are added or removed. Entries are sorted by this
+    /// hash, not alphabetically.
     next_position: u64,
     name: Vec<u8>,
     inode: u64,

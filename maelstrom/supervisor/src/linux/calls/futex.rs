@@ -1,8 +1,7 @@
-//! Emulates the `futex` system call. Threads never wait on a futex in the kernel. Instead, the supervisor maintains the
-//! wait queues.
+//! Emulates the `futex` system call for a *guest*, which is a program that the *supervisor* traces and runs in virtual
+//! time. A guest's threads never wait on a futex in the kernel. Instead, the supervisor maintains the wait queues.
 //!
-//! A *guest* is a program that runs under the supervisor. In this file, the parameter `id` identifies the guest thread
-//! that made the system call.
+//! In this file, the parameter `id` identifies the guest thread that made the system call.
 
 use std::time::Duration;
 
@@ -47,8 +46,8 @@ impl Guest {
             value,
             bitset: MATCH_ANY_BITSET,
             is_shared,
-            // Waiters are woken in ticket order, so tickets must increase over time. `self.stops`, the number of ptrace
-            // stops so far, is a convenient counter.
+            // The waiter with the lowest ticket is woken first, so a later waiter needs a higher ticket. `self.stops`
+            // counts the ptrace stops so far, so it grows with every intercepted call.
             ticket: self.stops,
         };
         match operation & libc::FUTEX_CMD_MASK {
@@ -119,9 +118,9 @@ impl Guest {
             Some(end) if self.clock.time_of(end) <= self.clock.now() => {
                 self.yield_now(id, on_timeout)
             }
-            // If a signal arrives, the supervisor returns `EINTR` itself. By default, it would hand the interrupted
-            // call to the kernel, but the kernel would compare the deadline with the real clock instead of the virtual
-            // clock.
+            // If a signal interrupts this wait, the supervisor itself returns `EINTR`. It cannot hand the interrupted
+            // call to the kernel as it usually does, because the kernel would compare the virtual deadline with the
+            // real clock.
             Some(_) => self.block_thread(
                 id,
                 wait.until(deadline, on_timeout)
@@ -146,8 +145,8 @@ impl Guest {
         waiters.len()
     }
 
-    /// Wakes the threads outside `process` that are waiting on a shared futex whose value has changed. Returns the
-    /// number of threads woken.
+    /// Wakes each thread outside `process` that is waiting on a shared futex, if the value of that futex has changed.
+    /// Returns the number of threads woken.
     ///
     /// A futex in shared memory can have a different address in each process, so matching by address would require
     /// resolving the memory mappings. Checking for changed values is simpler. It can cause spurious wake-ups, but futex

@@ -1,5 +1,5 @@
-//! Handles the system calls for reads, writes and file locks. The supervisor lets the kernel execute a call only when
-//! it knows that the call will not block.
+//! Handles the system calls for reads, writes and file locks. The supervisor passes a call on to the kernel only when
+//! the call cannot block.
 //!
 //! A *guest* is a program that the supervisor runs under ptrace, in virtual (simulated) time. The parameter `id`
 //! identifies the guest thread that made the call.
@@ -75,15 +75,15 @@ impl Guest {
                 MAX_TRANSFER_BYTES,
             )?;
             // The guest is writing to standard output or standard error, so append the bytes directly to the
-            // supervisor's buffer. Small writes are not intercepted, so earlier output may still be in the pipe. Drain
-            // the pipe first to preserve the order.
+            // supervisor's buffer. Small writes bypass this handler and go through a pipe, which may still hold earlier
+            // output. Drain the pipe first to preserve the order.
             output.drain();
             output.bytes.extend(&bytes);
             return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64)));
         }
         match file.file_type() {
-            // A guest has no network access. It cannot connect an Internet socket, so the kernel already rejects a
-            // simple write to such a socket. The other calls can carry their own destination address, so they must be
+            // A guest must not reach the network. Its Internet sockets are never connected, so the kernel already
+            // rejects simple writes to them. Other writes can carry their own destination address, so they must be
             // rejected here.
             FileType::Socket if !is_simple_write && is_internet_socket(&file)? => {
                 return Err(Abort::Errno(libc::ENETUNREACH));
@@ -145,7 +145,7 @@ impl Guest {
         }
     }
 
-    /// Handles a call on a descriptor that is not ready.
+    /// Handles a read or write when the descriptor is not ready. A blocking call waits for `events`.
     fn await_file(
         &mut self,
         id: Id,
@@ -208,7 +208,7 @@ fn may_block(file: &Descriptor, call: Sysno, arguments: [u64; 6]) -> Result<bool
     Ok(flags as i32 & libc::MSG_DONTWAIT == 0 && file.is_blocking()?)
 }
 
-/// Returns the buffers of a read or write.
+/// Returns the buffers that the guest passed to a read or write call.
 fn guest_buffers(
     tracee: Tracee,
     call: Sysno,

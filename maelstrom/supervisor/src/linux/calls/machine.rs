@@ -1,8 +1,8 @@
 //! Simulates the machine that a guest sees. The machine has a few idle cores and a fixed amount of memory, and its
 //! random bytes are derived from the run's seed.
 //!
-//! A *guest* is a program that runs under this supervisor, which intercepts its system calls with ptrace. In each
-//! handler, `id` identifies the guest thread that made the call.
+//! A *guest* is a program that runs under this supervisor. The supervisor intercepts the guest's system calls with
+//! ptrace. In each handler, `id` identifies the guest thread that made the call.
 
 use std::io;
 
@@ -16,7 +16,7 @@ use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 
 /// The number of cores that a guest sees, even though only one of its threads runs at a time.
 ///
-/// Language runtimes start one worker thread per core. With fewer cores, one or two blocking tasks could starve a
+/// Language runtimes start one worker thread per core. With fewer cores, one or two blocking tasks could occupy a whole
 /// thread pool. With more cores, the supervisor would have to intercept the system calls of more worker threads.
 const CORES: u64 = 4;
 
@@ -57,8 +57,8 @@ impl Guest {
         let now = self.clock.now();
         let mut result = 0;
         match call {
-            // The CPU mask takes 8 bytes. The call fails if the buffer is smaller, and otherwise returns the mask's
-            // size.
+            // The CPU mask takes 8 bytes. The call fails if the buffer size (the second argument) is smaller.
+            // Otherwise, it returns the mask's size.
             Sysno::sched_getaffinity if second < 8 => return Err(Abort::Errno(libc::EINVAL)),
             Sysno::sched_getaffinity => {
                 tracee.write_words(third, [(1 << CORES) - 1])?;
@@ -139,7 +139,7 @@ impl Guest {
     }
 }
 
-/// Returns whether a guest must not open `path`.
+/// Returns whether `path` is hidden from guests.
 pub(super) fn is_hidden(path: &str) -> bool {
     HIDDEN_PATH_PREFIXES
         .iter()

@@ -1,7 +1,7 @@
 //! Dispatches each intercepted system call to its handler.
 //!
-//! A *guest* is a program that runs under the supervisor. The parameter `id` identifies the guest thread that made the
-//! call.
+//! The supervisor runs a program, called the *guest*, deterministically by intercepting its system calls. In every
+//! handler, the parameter `id` identifies the guest thread that made the call.
 
 mod files;
 mod futex;
@@ -29,8 +29,9 @@ const FIRST_UNIFIED_CALL: Sysno = pidfd_send_signal;
 
 impl Guest {
     /// Handles the system call that a thread is entering.
-    // If this architecture lacks one of the calls in the `match` below, the call's name becomes a variable binding,
-    // which matches every call. The later arms are then unreachable, and this lint turns that into a compile error.
+    // The patterns below are variants of `Sysno`. If this architecture lacks one of those variants, Rust treats its
+    // name as a variable that matches every call. The later arms then become unreachable, and the `deny` attribute
+    // turns that into a compile error.
     #[deny(unreachable_patterns)]
     pub(super) fn handle_call(&mut self, id: Id) -> HandlerResult {
         let registers = self.thread(id).registers;
@@ -109,26 +110,25 @@ impl Guest {
                 self.handle_path_change(id, call)
             }
             _ if !paths::path_indices(call).is_empty() => self.translate_and_forward(id, call),
-            // Skip syncing to disk. Killing a guest does not clear the page cache, so no data is lost without a sync,
-            // and these calls would only cost time.
+            // Skip these calls to save time. Unsynced data stays in the page cache, so it survives even if the guest is
+            // killed.
             fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),
 
             mmap => self.handle_executable_mmap(id),
             getrandom => self.get_random(id),
             sched_getaffinity | sched_getparam | getcpu | getpriority | sysinfo | getrusage
             | times => self.handle_machine_query(id, call),
-            // Ignore the scheduling calls, because the supervisor does the scheduling. Also ignore `prctl`. The
-            // supervisor intercepts `prctl` only for `PR_SET_DUMPABLE`, because that option could lock the supervisor
-            // out of the process.
+            // Ignore the scheduling calls, because the supervisor does the scheduling. The only `prctl` option that
+            // reaches this arm is `PR_SET_DUMPABLE`. Ignore it too, because it could block the supervisor's access to
+            // the process.
             sched_setaffinity | sched_setscheduler | sched_getscheduler | sched_setparam
             | setpriority | ioprio_set | prctl => Ok(Outcome::returning(0)),
 
             // Libraries try these calls first, and on `ENOSYS` they fall back to calls that the supervisor simulates.
-            // This failure is expected, so the call is not added to `refused_calls`.
+            // The failure is therefore harmless, and there is no need to record it with `refuse_call`.
             clone3 | rseq | openat2 | preadv2 | pwritev2 | splice | tee | copy_file_range
             | pidfd_open | sched_getattr | sched_setattr => Err(Abort::Errno(libc::ENOSYS)),
-            // Refuse these calls, and add them to `refused_calls`. Portable programs have a fallback for them, because
-            // some kernels are too old or are built without them.
+            // Refuse these calls. Some real kernels lack them too, so portable programs already have a fallback.
             io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
             | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
             | process_vm_writev | vmsplice | move_pages | migrate_pages => {
@@ -148,8 +148,8 @@ impl Guest {
         }
     }
 
-    /// Fails a call with `ENOSYS`, as if the kernel did not implement it. Also adds the call's name to `refused_calls`.
-    /// If the guest has no fallback for the call and exits, that list may explain why.
+    /// Fails a call with `ENOSYS`, as if the kernel did not implement it. Also records the call's name in
+    /// `refused_calls`. If the guest later exits because it needed the call, the recorded name helps explain the exit.
     fn refuse_call(&mut self, name: &'static str) -> HandlerResult {
         self.refused_calls.insert(name);
         Err(Abort::Errno(libc::ENOSYS))

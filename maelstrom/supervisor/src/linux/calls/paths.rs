@@ -26,8 +26,8 @@ use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 /// The maximum path length in bytes, including the null terminator.
 const PATH_MAX: usize = libc::PATH_MAX as usize;
 
-/// The slot of the scratch space that holds a call's result. Each slot is `PATH_MAX` bytes long. Slots 0 and 1 hold the
-/// call's path arguments.
+/// The scratch space is divided into slots of `PATH_MAX` bytes. Slots 0 and 1 hold a call's path arguments, and this
+/// slot holds the call's result.
 const RESULT_SLOT: usize = 2;
 
 /// Returns the indices of the path arguments of `call`.
@@ -41,6 +41,7 @@ pub(super) fn path_indices(call: Sysno) -> &'static [usize] {
         | utimensat => &[1],
         linkat | renameat | renameat2 => &[1, 3],
         symlinkat => &[0, 2],
+        // The field of `SetTimes` is the index of the path argument.
         _ => match arch::legacy_call(call) {
             Some(LegacyCall::SetTimes(0)) => &[0],
             Some(LegacyCall::SetTimes(_)) => &[1],
@@ -65,8 +66,8 @@ impl PathCall {
         self.paths[index].as_deref()
     }
 
-    /// Resolves the path argument at `index` to a path that the supervisor itself can open. Returns `None` if the path
-    /// is unreadable, or if its meaning depends on the process that opens it.
+    /// Resolves the path argument at `index` to a path that the supervisor itself can open. Returns `None` if the guest
+    /// passed a bad pointer, or if the path's meaning depends on which process opens it.
     ///
     /// If the preceding argument is a directory descriptor, a relative path starts at that directory. Otherwise it
     /// starts at the guest's working directory.
@@ -98,7 +99,7 @@ impl PathCall {
 }
 
 impl Guest {
-    /// Translates the paths of the call that a thread is entering.
+    /// Translates the path arguments of `call`, which the guest thread is about to execute.
     pub(in crate::platform) fn translate_paths(&self, id: Id, call: Sysno) -> io::Result<PathCall> {
         let (tracee, arguments) = self.tracee_and_arguments(id);
         let mut translated_call = PathCall {
@@ -163,7 +164,8 @@ impl Guest {
         Ok(SHARED_ADDRESS + offset as u64)
     }
 
-    /// Forwards a translated call to the kernel. Use this if the supervisor does not need the call's result.
+    /// Forwards a translated call to the kernel. Use this method when the supervisor does not need to see the call's
+    /// result.
     pub(super) fn forward_call(
         &mut self,
         id: Id,
@@ -188,8 +190,8 @@ impl Guest {
         let translated_call = self.translate_paths(id, call)?;
         let result = self.execute_call(id, call, &translated_call.arguments)?;
         let indices = match call {
-            // Skip the first path, which is the file that the new link points to. Only the directory of the second path
-            // changes.
+            // The first path is the link's target, which does not change. Only the second path, the new link, adds a
+            // directory entry.
             Sysno::linkat | Sysno::symlinkat => &path_indices(call)[1..],
             _ => path_indices(call),
         };
@@ -256,7 +258,8 @@ fn creates_temporary_file(call: Sysno, arguments: [u64; 6]) -> bool {
     }
 }
 
-/// Reads a path. Returns `None` if it is unreadable or too long, in which case the kernel rejects the call.
+/// Reads a path from the guest's memory. Returns `None` if the address is invalid or the path is too long. In both
+/// cases, the kernel will reject the call.
 fn read_path(tracee: Tracee, address: u64) -> Option<PathBuf> {
     // Try a small buffer first, because nearly all paths are short.
     [256, PATH_MAX].into_iter().find_map(|size| {

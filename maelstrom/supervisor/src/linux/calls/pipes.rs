@@ -28,8 +28,8 @@ impl Guest {
     }
 
     /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. An attempt to grow a pipe fails, as if the user had exceeded the
-    /// kernel's pipe quota. The pipes for standard output and standard error are in fact larger than the fixed
-    /// capacity, but the guest is told the fixed capacity for them too.
+    /// kernel's pipe quota. The pipes for standard output and standard error are in fact larger than the other pipes,
+    /// but this handler reports the same capacity for all pipes.
     pub(super) fn handle_pipe_size(&mut self, id: Id) -> HandlerResult {
         let (_, [fd, command, size, ..]) = self.tracee_and_arguments(id);
         if command as i32 == libc::F_SETPIPE_SZ && size as u32 as usize > pipe::capacity() {
@@ -44,7 +44,7 @@ impl Guest {
 
     /// Handles `F_SETFL` and `FIONBIO`. For standard output and standard error, the call succeeds but leaves the pipe
     /// in blocking mode. In non-blocking mode, a write could fail with `EAGAIN`, which would reveal the pipe's real
-    /// capacity. Blocking mode is harmless, because writes to these pipes never wait in virtual time.
+    /// capacity. Blocking mode is harmless, because a write to these pipes takes no simulated time.
     pub(super) fn set_status_flags(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         Ok(match self.streams.output_of(&file) {
@@ -62,8 +62,8 @@ impl Guest {
         path: &Path,
         inode: Inode,
     ) -> HandlerResult {
-        // If `fifo` is set, another thread has opened the other end and woken this thread, which is now retrying its
-        // call.
+        // If the thread's `fifo` field is set, this call is a retry. The thread was waiting, and another thread has
+        // since opened the other end.
         if let Some(_both_ends) = self.thread(id).fifo.take() {
             return self
                 .execute_call(id, Sysno::openat, &call.arguments)

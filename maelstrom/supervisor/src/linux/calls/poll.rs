@@ -1,7 +1,7 @@
 //! Handles the system calls that wait on several file descriptors: `epoll`, `poll` and `select`.
 //!
-//! The supervisor runs a program, the *guest*, in virtual time. The parameter `id` identifies the guest thread that
-//! made the system call.
+//! The supervisor runs a program, the *guest*, in virtual time. Throughout this file, `id` identifies the guest thread
+//! that made the system call. With `Resume::Proceed`, that thread continues, and the kernel executes its call.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
 
-/// The maximum number of descriptors in one call, which is Linux's default for `fs.nr_open`.
+/// The maximum number of descriptors in one call. The value is Linux's default for `fs.nr_open`.
 const MAX_FILES: usize = 1 << 20;
 
 /// The events to poll for in each of the three `select` sets: read, write and exception.
@@ -49,11 +49,12 @@ impl Guest {
         let (tracee, [fd, _, _, timeout, mask, _]) = self.tracee_and_arguments(id);
         let timeout = match call {
             Sysno::epoll_pwait2 => read_timespec(tracee, timeout)?,
+            // The Go runtime rounds its timeouts down, and `poller_timeout` compensates for that.
             _ => timeout_from_millis(timeout).map(|duration| self.poller_timeout(fd, duration)),
         };
         let mask = read_mask(tracee, mask)?;
         self.await_files(id, timeout, |guest| {
-            // An epoll descriptor is readable exactly when it has events.
+            // An epoll descriptor becomes readable when it has events to report, so wait until it is readable.
             let event = Event::Files(vec![(guest.descriptor(id, fd)?, PollFlags::IN)]);
             // The call returns 0 if it times out. The deadline is `None` here, because `await_files` fills it in.
             Ok(Wait::new(event, Resume::Proceed)
@@ -79,8 +80,8 @@ impl Guest {
             for entry in &mut entries {
                 // The first four bytes are `fd`, and the next two are `events`.
                 let [a, b, c, d, low, high, ..] = *entry;
-                // Clear `revents`, the last two bytes. If the call times out, it never reaches the kernel, which would
-                // normally clear that field.
+                // Clear `revents`, the last two bytes. The kernel normally clears this field. But if the call times
+                // out, the kernel never sees the call.
                 entry[6..].fill(0);
                 let Ok(fd) = u64::try_from(i32::from_ne_bytes([a, b, c, d])) else {
                     continue;
@@ -121,15 +122,15 @@ impl Guest {
         let mask = read_mask(tracee, mask)?;
         let end = timeout.map(|duration| self.clock.now() + duration);
         let on_signal = end.map_or(Resume::Proceed, |end| Resume::InterruptSelect { end });
-        // The supervisor completes the call itself. A `select` writes the remaining time into its timeout argument, and
-        // the kernel would write real time instead of virtual time.
+        // A `select` must write the remaining time into its timeout argument. The kernel would write real time instead
+        // of virtual time, so the supervisor completes the call itself.
         let resume = Resume::FinishSelect { end };
         self.await_files(id, timeout, |guest| {
             let files = guest
                 .select_entries(id)?
                 .into_iter()
-                // Skip a descriptor that has an event but is not ready, such as a hung-up descriptor in the exception
-                // set. Otherwise, that event would end every wait immediately.
+                // Some events, such as a hang-up in the exception set, do not make a descriptor ready. Skip a
+                // descriptor with such an event, because the event would end every wait immediately.
                 .filter(|entry| entry.events.is_empty() || entry.is_ready())
                 .map(|entry| (entry.file, SELECT_POLLED_EVENTS[entry.set]))
                 .collect();
@@ -171,8 +172,9 @@ impl Guest {
         Ok(Outcome::returning(count))
     }
 
-    /// Lets the kernel execute a `select`, which a pending signal will interrupt. The kernel writes the remaining real
-    /// time into the timeout argument. This method then overwrites that value with the virtual time left until `end`.
+    /// Interrupts a `select` because a signal is pending. The kernel executes the call, sees the signal, and writes the
+    /// remaining real time into the timeout argument. This method then overwrites that value with the virtual time left
+    /// until `end`.
     pub(in crate::platform) fn interrupt_select(&mut self, id: Id, end: Duration) -> HandlerResult {
         let tracee = self.thread(id).tracee;
         self.finish_call(tracee)?;
@@ -217,8 +219,8 @@ impl Guest {
         Ok(entries)
     }
 
-    /// Blocks the thread on the `Wait` that `build_wait` returns. If that `Wait` has no deadline, `timeout` determines
-    /// the deadline.
+    /// Blocks the thread. `build_wait` returns a `Wait`, which describes what the thread waits for. If that `Wait` has
+    /// no deadline, `timeout` determines the deadline.
     ///
     /// With a zero timeout, the call normally proceeds at once. But if the thread keeps polling in a busy loop, it is
     /// blocked briefly so that virtual time advances.
@@ -250,7 +252,8 @@ fn set_size(nfds: u64) -> usize {
     (nfds as u32 as usize).min(MAX_FILES).div_ceil(64) * 8
 }
 
-/// Converts a timeout argument in milliseconds. Returns `None` for a negative value, which means no timeout.
+/// Converts a timeout argument from milliseconds to a `Duration`. Returns `None` for a negative value, which means no
+/// timeout.
 fn timeout_from_millis(argument: u64) -> Option<Duration> {
     u64::try_from(argument as i32)
         .ok()

@@ -10,8 +10,8 @@ use crate::platform::guest::Guest;
 use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
 
 impl Guest {
-    /// Handles the calls that get or set thread, process, group and session IDs. The supervisor emulates process
-    /// groups, so the kernel never sees a change of group.
+    /// Handles the calls that read or change the ID of a thread, process, process group or session. The supervisor
+    /// emulates process groups, so the kernel never sees a change of group.
     pub(super) fn handle_id_call(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (_, [first, second, ..]) = self.tracee_and_arguments(id);
         let caller_process = self.thread(id).process;
@@ -50,8 +50,8 @@ impl Guest {
         }))
     }
 
-    /// Handles a `prlimit64` call whose process ID is nonzero. That ID is virtual, so it must be translated to the real
-    /// ID.
+    /// Handles a `prlimit64` call with a nonzero `pid` argument. That ID is virtual, so it must be translated to the
+    /// real ID.
     pub(super) fn handle_prlimit(&mut self, id: Id) -> HandlerResult {
         let (_, [target, resource, new_limit, old_limit, ..]) = self.tracee_and_arguments(id);
         let thread = self
@@ -84,7 +84,7 @@ impl Guest {
 
     /// Handles `wait4` and `waitid`.
     pub(super) fn wait_for_child(&mut self, id: Id, call: Sysno) -> HandlerResult {
-        // The signatures are `wait4(pid, status, options, usage)` and `waitid(id_type, id, info, options, usage)`.
+        // The signatures are `wait4(pid, status, options, usage)` and `waitid(id_type, pid, info, options, usage)`.
         let (tracee, [a, b, c, d, e, _]) = self.tracee_and_arguments(id);
         let (options, usage) = if call == Sysno::wait4 { (c, d) } else { (d, e) };
         let selector = match (call, a as u32) {
@@ -115,6 +115,7 @@ impl Guest {
             return self.yield_now(id, Resume::Return(0));
         };
 
+        // The kernel identifies a process by the ID of its main thread, the *leader*.
         let real_id = self.processes[&child].leader.0 as u64;
         let result = if call == Sysno::wait4 {
             let result = self.execute_call(id, call, &[real_id, b, options, 0])?;

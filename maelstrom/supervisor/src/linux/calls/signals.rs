@@ -1,8 +1,8 @@
-//! Handles signals. The kernel queues and delivers the signals. If a signal should interrupt a blocked thread, the
-//! supervisor wakes that thread.
+//! Handles signals for a supervised program, the *guest*. The kernel queues and delivers the signals. If a signal
+//! should interrupt a thread that is waiting in a system call, the supervisor wakes that thread.
 //!
-//! A *guest* is a supervised program. In this module, the parameter `id` identifies the guest thread that made the
-//! system call. A guest sees *virtual IDs* instead of the kernel's real process and thread IDs.
+//! The guest sees *virtual IDs* instead of the kernel's real process and thread IDs. In this module, the parameter `id`
+//! identifies the guest thread that made the system call.
 
 use std::io;
 
@@ -58,8 +58,8 @@ impl SignalMasks {
             u64::from_str_radix(digits.trim(), 16).ok()
         };
         Some(SignalMasks {
-            // Never count `SIGSTOP` as pending. Only the supervisor's watchdog sends that signal, in order to interrupt
-            // a running thread. If the thread has started to wait since then, the signal must not wake it.
+            // Never count `SIGSTOP` as pending. That signal always comes from the supervisor's watchdog, which uses it
+            // to interrupt a running thread. If the thread has since started to wait, the signal must not wake it.
             pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !signal_bit(libc::SIGSTOP),
             blocked: mask("SigBlk:")?,
             ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
@@ -108,7 +108,8 @@ impl Guest {
     /// Handles the system calls that send a signal. A guest can signal only its own processes.
     pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
-        // The target is normally the first argument. In these two calls, it is the second, after a process ID.
+        // The target is normally the first argument. In `tgkill` and `rt_tgsigqueueinfo`, it is the second argument,
+        // after a process ID.
         let target_index = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
         let (target, signal) = (
             arguments[target_index] as Id,
@@ -119,14 +120,14 @@ impl Guest {
         if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
             let mut info = read_info(tracee, arguments[target_index + 2])?;
             info[0] = signal;
-            // Keep the payload only if the kernel lets a user process send this `si_code`. The kernel reserves
-            // `SI_TKILL` and all nonnegative codes for itself.
+            // These calls attach a `siginfo_t` to the signal. Keep that payload only if the kernel lets a user process
+            // send its `si_code`. The kernel reserves `SI_TKILL` and all nonnegative codes for itself.
             payload = Some(info).filter(|_| {
                 info[SIGNAL_CODE_INDEX] < 0 && info[SIGNAL_CODE_INDEX] != libc::SI_TKILL
             });
         }
-        // Signal 0 only tests whether a process exists. `EXTERNAL_PARENT_ID` is the made-up parent ID of the guest's
-        // initial process. Pretend that this parent exists.
+        // Signal 0 only tests whether a process exists. The guest's initial process sees the fake ID
+        // `EXTERNAL_PARENT_ID` as its parent's ID. Pretend that this parent exists.
         if (target, signal) == (EXTERNAL_PARENT_ID, 0) {
             return Ok(Outcome::returning(0));
         }
@@ -180,7 +181,7 @@ impl Guest {
                 thread.pending_signals = PendingSignals::Possible;
             }
         }
-        // The calling thread is gone if the signal killed its own process.
+        // If the caller has just killed its own process, the calling thread no longer exists.
         Ok(if self.threads.contains_key(&id) {
             Outcome::Yield(Resume::Return(0))
         } else {
@@ -194,7 +195,7 @@ impl Guest {
         if call == Sysno::rt_sigsuspend {
             let mask = read_mask(tracee, set)?;
             self.thread(id).pending_signals = PendingSignals::Possible;
-            // This call waits for no event. Only a signal ends the wait.
+            // Only a signal can end this wait, so the wait's event is `Never`.
             let wait = Wait::new(Event::Never, Resume::Proceed).with_signal_mask(mask);
             return self.block_thread(id, wait);
         }
@@ -222,8 +223,8 @@ impl Guest {
     ) -> Result<i32, Abort> {
         let tracee = self.thread(id).tracee;
         let info = tracee.signal_info()?;
-        // An instruction that reads the CPU's timestamp counter traps with `SIGSEGV`. Emulate the instruction, and
-        // suppress the signal.
+        // The guest is configured so that reading the CPU's timestamp counter raises `SIGSEGV`. If such a read caused
+        // this signal, emulate the instruction and suppress the signal.
         if signal == libc::SIGSEGV && info[SIGNAL_CODE_INDEX] == libc::SI_KERNEL {
             let registers = tracee.registers()?;
             let mut instruction = [0; 4];
@@ -251,8 +252,9 @@ impl Guest {
 
     fn virtualize_signal_info(&self, id: Id, mut info: SignalInfo) -> SignalInfo {
         if matches!(info[SIGNAL_CODE_INDEX], libc::SI_USER | libc::SI_TKILL) {
-            // The supervisor sent this signal on the guest's behalf. Name the receiving process as the sender instead,
-            // because language runtimes check that a signal came from their own process.
+            // The supervisor sent this signal on the guest's behalf, so the kernel lists the supervisor as the sender.
+            // List the receiving process instead, because language runtimes check that a signal came from their own
+            // process.
             info[SIGNAL_SENDER_INDEX] = self.threads[&id].process;
         } else if info[0] == libc::SIGCHLD {
             let child = self

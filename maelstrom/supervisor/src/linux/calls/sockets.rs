@@ -22,14 +22,15 @@ const FIRST_EPHEMERAL_PORT: u16 = 32768;
 
 impl Guest {
     /// Handles `connect`. A guest may not connect to an outside process, because that process would answer in real time
-    /// instead of virtual time.
+    /// instead of simulated time.
     pub(super) fn handle_connect(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         let option = |name| socket::option(file.as_fd(), name);
-        // If the guest has a listening socket, it may be connecting to itself, so the kernel handles its Unix
-        // connections. All other Unix connections fail with an ordinary error, and so do datagram connections. The C
-        // library tries a Unix socket for its name service cache and a datagram socket for DNS, and it tolerates both
-        // errors. Any other connection ends the simulation.
+        // There are three cases:
+        // - A guest that has called `listen` may be connecting to itself, so its Unix sockets are allowed to connect.
+        // - Other Unix sockets and all datagram sockets get an ordinary error. The C library tries such sockets for its
+        //   name service cache and for DNS, and it tolerates the errors.
+        // - Any other attempt to connect aborts the simulation.
         match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
             (libc::AF_UNIX, _) if self.has_listened => {
                 self.forward_with_unix_address(id, Sysno::connect)
@@ -40,8 +41,9 @@ impl Guest {
         }
     }
 
-    /// Handles `bind`. An Internet socket is bound to any free port instead of the requested port, so that concurrent
-    /// guests that request the same port do not collide. The requested port is saved for `getsockname`.
+    /// Handles `bind`. Several guests may run at once and request the same port. To avoid a collision, an Internet
+    /// socket is bound to an arbitrary free port instead of the requested port. The requested port is saved for
+    /// `getsockname`.
     pub(super) fn handle_bind(&mut self, id: Id) -> HandlerResult {
         let (_, [fd, _, length, ..]) = self.tracee_and_arguments(id);
         let file = self.descriptor(id, fd)?;
@@ -80,8 +82,8 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Forwards a `bind` or `connect` on a Unix socket to the kernel. Some of the guest's paths are redirected, so this
-    /// first translates the socket's path to the real path on the host.
+    /// Forwards a `bind` or `connect` on a Unix socket to the kernel. The supervisor maps some guest paths to different
+    /// paths on the host, so this method translates the socket's path first.
     fn forward_with_unix_address(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let address = self.read_address(id)?;
         let (family, path) = address.split_at(ADDRESS_DATA_OFFSET);

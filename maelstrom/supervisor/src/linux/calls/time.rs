@@ -1,6 +1,6 @@
 //! Handles the system calls for sleeping and for reading clocks.
 //!
-//! A *guest* is a supervised program, and the parameter `id` identifies the guest's thread that made the system call.
+//! A *guest* is a supervised program. In each handler, `id` identifies the thread that made the system call.
 
 use std::time::Duration;
 
@@ -19,9 +19,12 @@ impl Guest {
     /// Handles `clock_gettime`, `gettimeofday` or `time`.
     ///
     /// A guest normally reads its clocks through the vDSO, without a system call. The supervisor sees a system call in
-    /// two cases. Either the guest has bypassed the vDSO, or it has read its clocks too often while virtual time stood
-    /// still. In the second case, the supervisor assumes that the thread is spinning, and delays the thread so that
-    /// virtual time advances.
+    /// two cases:
+    ///
+    /// - The guest has bypassed the vDSO.
+    /// - The guest has exhausted its allowance of clock reads while virtual time stood still, so the vDSO has fallen
+    ///   back to a system call. The supervisor then assumes that the thread is spinning, and delays the thread so that
+    ///   virtual time advances.
     pub(super) fn read_clock(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, [first, second, ..]) = self.tracee_and_arguments(id);
         let mut result = 0;
@@ -63,7 +66,8 @@ impl Guest {
         if time.is_zero() || end <= self.clock.now() {
             return self.yield_now(id, Resume::Return(0));
         }
-        // Only a relative sleep reports its remaining time when it is interrupted.
+        // If a relative sleep is interrupted, it stores its remaining time at `address`. An absolute sleep stores
+        // nothing, so its `address` is null.
         let address = if is_absolute { 0 } else { remaining_address };
         let wait = Wait::new(Event::Never, Resume::Return(0))
             .until(Some(deadline), Resume::Return(0))
@@ -72,7 +76,7 @@ impl Guest {
     }
 
     /// Interrupts a sleep that would have lasted until `end`. Stores the remaining time at `address` in the guest's
-    /// memory.
+    /// memory, unless `address` is null.
     pub(in crate::platform) fn interrupt_sleep(
         &mut self,
         id: Id,

@@ -43,13 +43,13 @@ enum Action {
         /// The thread that receives the signal, or `None` for the whole process.
         thread: Option<Id>,
     },
-    /// Increments an eventfd, unless the guest has closed it. The field is the eventfd's *kernel ID*. Linux shows this
-    /// ID in `/proc`, and all duplicates of a descriptor have the same ID.
+    /// Increments an eventfd, unless the guest has closed it. The `u64` is the eventfd's *kernel ID*, a number that
+    /// Linux shows in `/proc`. All duplicates of a descriptor have the same kernel ID.
     Eventfd(u64),
 }
 
 struct Timer {
-    /// The clock that absolute expiration times refer to, such as `CLOCK_MONOTONIC`.
+    /// The timer's clock, such as `CLOCK_MONOTONIC`. Absolute expiration times refer to this clock.
     clock: i32,
     action: Action,
     /// The next expiration, or `None` if the timer is disarmed.
@@ -155,8 +155,8 @@ impl Guest {
         Ok(())
     }
 
-    /// Finds the eventfd whose kernel ID is `expected_id`. Tries the original descriptor, `fd`, first. The process may
-    /// have duplicated `fd` and then closed it, so the fallback is to search all of the process's descriptors.
+    /// Finds the eventfd whose kernel ID is `expected_id`. First tries `fd`, the eventfd's original descriptor. If that
+    /// fails, searches all of the process's descriptors, because the process may have closed `fd` and kept a duplicate.
     fn find_eventfd(&self, process: Id, fd: i32, expected_id: u64) -> Option<Descriptor> {
         let duplicate_if_matching = |fd: u64| {
             let file = self.descriptor(process, fd).ok()?;
@@ -187,7 +187,7 @@ impl Guest {
         let value = Duration::from_secs((self.tracee_and_arguments(id).1[0] as u32).into());
         let key = self.ensure_alarm_timer(id);
         let [_, remaining] = self.set_timer(key, Some(Setting::relative(Duration::ZERO, value)))?;
-        // Linux rounds to the nearest second, but never reports zero for an armed timer.
+        // Linux rounds the remaining time to the nearest second, but never reports zero for an armed timer.
         let seconds = remaining.as_secs_f64().round() as i64;
         Ok(Outcome::returning(
             seconds.max((!remaining.is_zero()).into()),
@@ -272,8 +272,8 @@ impl Guest {
             if fd >= 0 {
                 let file = self.descriptor(id, fd as u64)?;
                 let action = Action::Eventfd(eventfd_id(&file).ok_or(Abort::Errno(libc::ENOSYS))?);
-                // The kernel reuses the IDs of closed eventfds. If an older timer has this ID, its eventfd has been
-                // closed, so remove that timer.
+                // The kernel reuses the IDs of closed eventfds. If an older timer has the same kernel ID, its eventfd
+                // has been closed, so remove that timer.
                 self.timers.0.retain(|_, timer| {
                     !matches!((timer.action, action), (Action::Eventfd(a), Action::Eventfd(b)) if a == b)
                 });
@@ -342,8 +342,8 @@ impl Guest {
             } else {
                 clock.deadline_after(setting.value)
             };
-            // Timers fire only at the start of `Guest::run`, so this timer cannot fire immediately. If its deadline has
-            // already passed, replace the deadline with a zero timeout, which expires as soon as possible.
+            // If the deadline has already passed, the timer should fire immediately. However, timers fire only at the
+            // start of `Guest::run`. Use a zero timeout instead, which expires as soon as possible.
             let deadline = if clock.has_expired(deadline) {
                 clock.deadline_after(Duration::ZERO)
             } else {
@@ -360,7 +360,7 @@ fn signal_action(signal: i32, timer: i32, value: u64, thread: Option<Id>) -> Act
     let mut info = SignalInfo::default();
     info[0] = signal;
     info[SIGNAL_CODE_INDEX] = libc::SI_TIMER;
-    // `si_timerid` has the same offset as `si_pid`.
+    // For a timer signal, the sender field (`si_pid`) holds the timer's ID (`si_timerid`).
     info[SIGNAL_SENDER_INDEX] = timer;
     info[SIGNAL_VALUE_INDEX] = value as i32;
     info[SIGNAL_VALUE_INDEX + 1] = (value >> 32) as i32;

@@ -3,14 +3,16 @@
 //! The supervisor traces a program (the *guest*) with ptrace. Each system call that it intercepts stops the calling
 //! thread, and these stops are slow.
 //!
-//! Each message to a Go program causes four system calls that have fast paths. One wakes the runtime's monitor thread
-//! (`sysmon`), two put the monitor to sleep for 20 µs, and one wakes the thread that runs the handler. These calls
-//! cause half of a Go program's stops. The first time that the runtime makes one of them, the supervisor patches the
-//! call site to use the fast path instead. The fast path's code is in a memory region that the supervisor shares with
-//! the guest.
+//! When a Go program receives a message, its runtime makes four system calls that a fast path can replace. One call
+//! wakes the runtime's monitor thread (`sysmon`), two put the monitor to sleep for 20 µs, and one wakes the thread that
+//! handles the message. These calls cause half of a Go program's stops.
 //!
-//! There are two fast paths. The futex fast path only records a wake-up, which the supervisor performs at the thread's
-//! next stop. The sleep fast path advances the guest's clocks instead of sleeping.
+//! When the runtime first makes one of these calls, the supervisor patches the call site to use a fast path instead.
+//! The fast path's code is in a memory region that the supervisor shares with the guest.
+//!
+//! There are two fast paths. The futex fast path records a wake-up instead of performing it. The supervisor then
+//! performs the wake-up the next time that the calling thread stops. The sleep fast path advances the guest's clocks
+//! instead of sleeping.
 
 use std::io;
 
@@ -19,8 +21,8 @@ use crate::platform::clock::READS_LEFT_OFFSET;
 use crate::platform::guest::Guest;
 use crate::platform::thread::Id;
 
-// The following constants are byte offsets into the shared memory. These fields come after the data for the guest's
-// clocks.
+// The following constants are byte offsets into the shared memory. The fields at these offsets come after the guest's
+// clock data, which ends with the counter at `READS_LEFT_OFFSET`.
 
 /// The offset of a counter: how many more short sleeps the running thread may skip.
 pub const SLEEPS_LEFT_OFFSET: usize = READS_LEFT_OFFSET + 8;
@@ -35,9 +37,9 @@ pub const MAX_WAKES: usize = 8;
 /// The longest sleep that may be skipped, in nanoseconds. It equals the monitor thread's shortest sleep.
 pub const SHORT_SLEEP_NANOS: u32 = 20_000;
 
-/// The number of sleeps that a thread may skip per *time slice*, which lasts until the thread yields or blocks. The
-/// monitor thread needs to skip two. The limit is no higher, because each skipped sleep puts the guest's clocks further
-/// ahead of virtual time.
+/// The number of sleeps that a thread may skip per *time slice*. A time slice lasts until the thread yields or blocks.
+/// The monitor thread needs to skip two sleeps. A higher limit would do harm, because each skipped sleep moves the
+/// guest's clocks further ahead of the simulation's time.
 const MAX_SKIPPED_SLEEPS: i64 = 2;
 
 impl Guest {
@@ -64,9 +66,8 @@ impl Guest {
 
     /// Resets the fast paths at the start of a thread's time slice.
     ///
-    /// The thread may skip sleeps only if it is the only runnable thread. Skipping is also disabled while the
-    /// optimization in module `poller` is active, because that optimization relies on the monitor thread staying
-    /// asleep.
+    /// The thread may skip sleeps only if no other thread is runnable. Skipping is also disabled while module `poller`
+    /// is active, because that module relies on the monitor thread staying asleep.
     pub(in crate::platform) fn reset_fast_paths(&self, is_only_runnable_thread: bool) {
         let may_skip = is_only_runnable_thread && self.poller.is_none();
         let sleeps = if may_skip { MAX_SKIPPED_SLEEPS } else { 0 };
@@ -85,6 +86,7 @@ impl Guest {
             // Wake one waiter. The bitset `u32::MAX` matches any waiter.
             self.wake_futex(process, address, u32::MAX, 1);
         }
+        // The woken threads may now be runnable, so the running thread must not skip any more sleeps.
         self.reset_fast_paths(false);
     }
 }

@@ -15,8 +15,8 @@ const TABLE_SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
 /// The magic numbers that can start the table: -16 in Go 1.18 and 1.19, and -15 since Go 1.20.
 const MAGIC_NUMBERS: [i32; 2] = [-16, -15];
 
-/// The name prefixes of *internal* functions. The atomic instructions in these functions do not protect the
-/// application's data, so goroutines are not paused at them.
+/// The name prefixes of *internal* functions. The supervisor does not pause goroutines at the atomic instructions in
+/// these functions, because those instructions do not protect the application's data.
 const INTERNAL_PREFIXES: [&str; 9] = [
     "internal/",
     "os.",
@@ -33,9 +33,9 @@ const INTERNAL_PREFIXES: [&str; 9] = [
 /// `internal/`, but these functions are not treated as internal, because their locks protect the application's data.
 const INTERNAL_SYNC_PREFIX: &str = "internal/sync.";
 
-/// Functions that goroutines call to synchronize. Their atomic instructions are in internal code, where no goroutine is
-/// paused, so a goroutine may be paused at the start of these functions instead. `(*FD).Write` counts as
-/// synchronization because it holds a lock during each write to a file.
+/// Functions that goroutines call to synchronize. Their atomic instructions are in internal functions, where the
+/// supervisor does not pause goroutines. The supervisor can instead pause a goroutine at the start of each function in
+/// this list. `(*FD).Write` is included because it holds a lock during each write to a file.
 const SYNC_FUNCTIONS: [&str; 5] = [
     "internal/poll.(*FD).Write",
     "runtime.chanrecv1",
@@ -77,15 +77,16 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
             *table.get(8 * number..)?.first_chunk()?,
         ))
     };
-    // The header consists of 8-byte fields. Field 1 is the number of functions, and field 3 is the address at which the
-    // Go code starts (or 0). Fields 4 and 8 are the offsets of the function names and of the function index.
+    // The header consists of 8-byte fields. Field 1 is the number of functions. Field 3 is the address at which the Go
+    // code starts, or 0 if that address was not recorded. Field 4 is the offset of the function names. Field 8 is the
+    // offset of an array with one entry per function.
     let (count, recorded_start) = (header_field(1)?, header_field(3)? as u64);
     let (names, function_index) = (
         table.get(header_field(4)?..)?,
         table.get(header_field(8)?..)?,
     );
-    // For each function, the function index holds two 4-byte words: the offset of the code and the offset of the
-    // metadata. The second word of the metadata is the offset of the function's name.
+    // Each entry holds two 4-byte words: the offset of the function's code and the offset of its metadata. The second
+    // word of the metadata is the offset of the function's name.
     let word_at = |offset| usize::try_from(i32_at(function_index, offset)?).ok();
     let function_at = |number: usize| {
         let name = names.get(word_at(word_at(8 * number + 4)? + 4)?..)?;
@@ -108,8 +109,9 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
 /// Returns the address at which the Go code starts. This is the fallback for a table that does not record the address.
 fn code_start(binary: &mut Binary, functions: &[Function]) -> Option<u64> {
     let (text_start, _) = binary.section(".text")?;
-    // Test whether the Go code starts at `.text`. If it does, Go's startup function (`_rt0_*`) is at the program's
-    // entry point. If not, a C linker has put other code first, so use the symbol `runtime.text` instead.
+    // First, guess that the Go code starts at the beginning of `.text`. The guess is correct if it puts Go's startup
+    // function (`_rt0_*`) at the program's entry point. Otherwise, a C linker has put other code first, so use the
+    // symbol `runtime.text` instead.
     let is_entry_point = |function: &Function| {
         function.name.starts_with("_rt0_")
             && text_start + function.code.start == binary.entry_point()

@@ -1,13 +1,15 @@
-//! Optimizations that reduce the number of ptrace stops in Go programs. They are not needed for correctness.
+//! Optimizations that make Go programs run faster under ptrace. Each intercepted system call causes a slow ptrace
+//! *stop*, and these optimizations reduce the number of stops. They are not needed for correctness.
 //!
-//! When a thread blocks in a read, the monitor thread of Go's runtime (`sysmon`) wakes another thread to run the
-//! remaining goroutines. This handoff takes eight stops per message. Module `poller` avoids the blocking read, and
-//! module `monitor` keeps the monitor thread asleep. Together they reduce the cost to one stop per message.
+//! A Go thread normally blocks in a read while it waits for the next message. The monitor thread of Go's runtime
+//! (`sysmon`) then wakes another thread to run the remaining goroutines. This handoff takes eight stops per message.
+//! Module `poller` avoids the blocking read, and module `monitor` keeps the monitor thread asleep. Together they reduce
+//! the cost to one stop per message.
 //!
 //! These two modules work for most programs, but not for all. For example, they do not work if a wrapper script starts
 //! the program. In that case, module `fast_paths` still eliminates more than half of the stops on x86-64.
 //!
-//! Module `functions` is not an optimization. It finds the synchronization points at which goroutines can be preempted.
+//! Module `functions` is not an optimization. It finds the places where the supervisor can preempt a goroutine.
 
 pub mod fast_paths;
 pub mod functions;
@@ -20,7 +22,8 @@ use std::process::Command;
 /// The environment variable that sets the number of threads for running goroutines.
 const GOMAXPROCS: &str = "GOMAXPROCS";
 
-/// Makes Go run goroutines on four threads, so that pausing one thread does not pause every goroutine.
+/// Makes Go run goroutines on four threads. The supervisor can then preempt one goroutine, by pausing its thread, while
+/// the other goroutines keep running.
 pub fn use_four_threads(command: &mut Command) {
     command.env(GOMAXPROCS, "4");
 }

@@ -1,12 +1,13 @@
 //! Keeps the monitor thread of Go's runtime (`sysmon`) asleep while the program is idle.
 //!
 //! The monitor thread preempts goroutines, and reassigns the work of threads that block in a system call. It runs in a
-//! loop with short sleeps. If it finds the program idle after a sleep, it waits on a futex. The next system call of the
-//! program must then wake the monitor, so each incoming message costs an extra wake-up.
+//! loop with short sleeps. If it finds the program idle after a sleep, it waits on a futex. The program's next system
+//! call must then wake the monitor. This costs an extra wake-up for every message that arrives while the program is
+//! idle.
 //!
-//! This module avoids that cost. The supervisor controls the program, called the `Guest`, through ptrace. While all
-//! other threads are waiting for work, the supervisor extends the monitor's current sleep, up to a limit. The monitor
-//! thus does not notice that the program is idle, and does not wait on the futex.
+//! This module avoids that cost. The supervisor uses ptrace to control the program (the `Guest`). While all other
+//! threads are waiting for work, the supervisor extends the monitor's current sleep, up to a limit. The monitor thus
+//! does not notice that the program is idle, and does not wait on the futex.
 
 use std::time::Duration;
 
@@ -17,8 +18,9 @@ use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Thread};
 
-/// The maximum extension of a sleep. A higher value would further delay the garbage collection that the monitor starts
-/// every two minutes. A lower value would wake the monitor more often, and each wake-up costs three ptrace stops.
+/// The maximum extension of a sleep. The monitor starts a garbage collection every two minutes, and a higher value
+/// would delay that collection more. A lower value would wake the monitor more often, and each wake-up costs three
+/// ptrace stops.
 const MAX_EXTENSION: Duration = Duration::from_secs(1);
 
 /// The ID of the monitor thread, once it has been identified.
@@ -26,11 +28,11 @@ const MAX_EXTENSION: Duration = Duration::from_secs(1);
 pub struct Monitor(Option<Id>);
 
 impl Guest {
-    /// Records that thread `id` goes to sleep, in order to identify the monitor thread. The monitor is assumed to be
-    /// the first thread that sleeps for exactly 20 µs, which is the monitor's shortest sleep.
+    /// Tries to identify the monitor thread when thread `id` starts a sleep. The monitor is assumed to be the first
+    /// thread that sleeps for exactly 20 µs, which is the monitor's shortest sleep.
     ///
-    /// Does nothing if `self.poller` is `None`. That field is set only for a Go program that waits for its input in
-    /// Go's network poller.
+    /// This applies only to a Go program that uses Go's network poller to wait for its input. For any other program,
+    /// `self.poller` is `None`.
     pub(in crate::platform) fn record_sleep(&mut self, id: Id, length: Duration) {
         if let Some(poller) = &mut self.poller
             && length == Duration::from_nanos(SHORT_SLEEP_NANOS.into())
@@ -57,8 +59,8 @@ impl Guest {
     }
 }
 
-/// Returns whether a thread is waiting for work, judging by its last system call. Go's runtime waits for work with
-/// either `epoll_pwait` or a futex wait.
+/// Returns whether a thread is waiting for work, judging by its last system call. An idle thread of Go's runtime blocks
+/// either in `epoll_pwait` or on a futex.
 fn is_waiting_for_work(thread: &Thread) -> bool {
     let futex_operation = thread.registers.arguments()[1] as i32;
     match thread.registers.call() {

@@ -1,13 +1,14 @@
 //! An optimization for Go programs: the program waits for standard input in the Go runtime's network poller, instead of
 //! in a blocking read.
 //!
-//! The supervisor, which traces the program, makes standard input non-blocking at startup. Go's `os` package sees this
-//! flag and registers the descriptor with the poller. Reads then never block, so the supervisor does not need to
-//! intercept them with ptrace. As a further benefit, the same thread can read a message and then handle it.
+//! The supervisor traces the program with ptrace, and must normally intercept every read that might block. To avoid
+//! this cost, it sets the `O_NONBLOCK` flag on standard input at startup. Go's `os` package sees this flag and
+//! registers the descriptor with the poller. Reads then never block, so they need no interception. As a further
+//! benefit, a message can be read and handled on the same thread.
 //!
 //! A program that uses only `os.Stdin` cannot tell that the descriptor is non-blocking. A child process could tell, and
 //! so could code that uses the descriptor directly. The supervisor therefore restores blocking mode before either of
-//! them sees the flag.
+//! them can see the flag.
 
 use std::io;
 use std::time::Duration;
@@ -62,8 +63,9 @@ impl Poller {
         })
     }
 
-    /// Returns whether the supervisor must currently trace every system call. It must do so between the creation of
-    /// `os.Stdin` and the first read, to check that this read goes through `os.Stdin`.
+    /// Returns whether the supervisor must currently trace every system call. This is necessary from the creation of
+    /// `os.Stdin` until the first read from standard input. The supervisor has to check that this read goes through
+    /// `os.Stdin`.
     pub fn must_trace_all_calls(&self) -> bool {
         matches!(self.stage, Stage::Opened)
     }
@@ -71,8 +73,8 @@ impl Poller {
 
 impl Guest {
     /// Inspects the system call that thread `id` is entering. Makes standard input blocking again if the call could
-    /// reveal the non-blocking flag, or if the thread is in a busy loop. Returns `true` in these cases, and the caller
-    /// must then resume the thread with `Resume::Restart`.
+    /// reveal the non-blocking flag, or if the thread is in a busy loop. Returns `true` if blocking mode was restored.
+    /// The caller must then restart the system call with `Resume::Restart`.
     pub(in crate::platform) fn restore_blocking_stdin_if_needed(
         &mut self,
         id: Id,
@@ -114,8 +116,8 @@ impl Guest {
             (Sysno::execve | Sysno::execveat, _) => true,
             _ => false,
         };
-        // Also stop using the poller if the thread is in a busy loop. The runtime is then never idle, so it checks the
-        // poller only every 10 ms, which would delay input.
+        // Also stop using the poller if the thread is in a busy loop. The poller would then delay input, because a busy
+        // Go runtime checks it only every 10 ms.
         let must_leave_poller = could_see_flag || is_busy;
         if must_leave_poller {
             self.thread(id).registers = registers;
@@ -126,9 +128,9 @@ impl Guest {
 
     /// Returns the timeout to use when the guest calls `epoll_pwait` on the descriptor `epoll`.
     ///
-    /// The Go runtime computes the timeout from its next timer, and rounds down to whole milliseconds. It therefore
-    /// wakes too early, and has to wait for one more millisecond. Adding that millisecond here merges the two waits
-    /// into one.
+    /// The Go runtime sets `timeout` to the time until its next timer, rounded down to whole milliseconds. It therefore
+    /// wakes too early, and has to wait again for one more millisecond. This method adds that millisecond, so that a
+    /// single wait is enough.
     pub(in crate::platform) fn poller_timeout(&self, epoll: u64, timeout: Duration) -> Duration {
         const ROUNDING: Duration = Duration::from_millis(1);
         let is_runtime_poller = self
@@ -154,9 +156,9 @@ impl Guest {
             let error = io::Error::from_raw_os_error(-result as i32);
             return Err(system_error("add a seccomp filter")(error).into());
         }
-        // Before the first read, remove standard input from the epoll set, because the program may want to add the
-        // descriptor on its own. After the first read, leave the descriptor in the set, because a goroutine may be
-        // waiting for input.
+        // If the program has not read from `os.Stdin` yet, remove standard input from the epoll set, because the
+        // program may want to register the descriptor itself. Otherwise leave the descriptor in the set, because a
+        // goroutine may be waiting for input.
         if let Some(Poller {
             stage: Stage::Opened,
             epoll: Some(epoll),

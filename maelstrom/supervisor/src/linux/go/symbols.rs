@@ -9,8 +9,8 @@ use elf::endian::NativeEndian;
 use crate::platform::arch::Registers;
 use crate::platform::kernel::tracee::Tracee;
 
-/// The number of stack frames to search. The functions that the supervisor looks for are at most eight frames above the
-/// system call.
+/// The number of stack frames to search, starting from the system call. Every function that the supervisor looks for is
+/// within eight frames of the system call.
 const MAX_FRAMES: usize = 12;
 
 /// The address range of a function's code.

@@ -12,7 +12,7 @@ const MAX_CORES: usize = libc::CPU_SETSIZE as usize;
 /// A set of cores, in the layout of `cpu_set_t`.
 type CpuSet = [u64; MAX_CORES / 64];
 
-/// For each core, the number of this process's supervisors that are pinned to it.
+/// How many supervisors are pinned to each core. Only the supervisors of this process are counted.
 static SUPERVISORS_PER_CORE: Mutex<[u32; MAX_CORES]> = Mutex::new([0; MAX_CORES]);
 
 /// A guard that pins the calling thread to one core. Dropping the guard restores the previous affinity.
@@ -39,8 +39,9 @@ impl PinGuard {
         let mut supervisor_counts = SUPERVISORS_PER_CORE
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        // In a tie, prefer the current core, because the kernel has already spread separate processes across the cores.
-        // The counts cover only this process, so without this rule all processes would pick the same core.
+        // Break ties in favor of the current core. The counts cover only this process, so without this rule every
+        // process would pick the lowest-numbered core. The kernel has already spread the processes across the cores,
+        // and staying on the current core preserves that balance.
         let core = (0..MAX_CORES)
             .filter(|core| previous_affinity[core / 64] >> (core % 64) & 1 == 1)
             .min_by_key(|core| (supervisor_counts[*core], *core != current_core))

@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use rustix::fs::{MemfdFlags, SealFlags};
 
-/// The size of the shared memory, in bytes. The first page holds code, and the second holds the values of the guest's
-/// clocks. In the remaining pages, the supervisor stores arguments for the guest's system calls, such as a seccomp
-/// filter or a file path.
+/// The size of the shared memory, in bytes. The first page holds machine code for the guest to run, and the second
+/// holds the values of the guest's clocks. In the remaining pages, the supervisor stores arguments for the guest's
+/// system calls, such as a seccomp filter or a file path.
 pub const SIZE: usize = 32 * 1024;
 
 /// An in-memory file that is also mapped into the supervisor's address space. All offsets are in bytes.

@@ -1,4 +1,4 @@
-//! Starts a traced process.
+//! Starts a process under `ptrace`.
 
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -22,7 +22,7 @@ static FORK_LOCK: RwLock<()> = RwLock::new(());
 /// The supervisor's original limit on open files. Each traced process starts with this limit.
 ///
 /// Initializing this value also raises the supervisor's own limit, because simulating large clusters on many cores
-/// needs more than the usual 1,024 files.
+/// needs more than the usual 1,024 open files.
 static FILE_LIMIT: LazyLock<Rlimit> = LazyLock::new(|| {
     let original = getrlimit(Resource::Nofile);
     let current = original.maximum;

@@ -22,7 +22,7 @@ const PTRACE_SYSCALL_INFO_ENTRY: u8 = 1;
 /// The reason why a thread stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// The thread is entering a system call that the seccomp filter hands to the supervisor.
+    /// The thread is entering a system call, and the seccomp filter has passed that call to the supervisor.
     Seccomp,
     /// The thread is entering or leaving a system call. This stop occurs only after
     /// [`Tracee::resume_until_syscall_stop`].
@@ -48,8 +48,8 @@ impl Tracee {
     ///
     /// If the request treats `data` as a pointer, the pointer must be valid for all of the request's reads and writes.
     unsafe fn request(self, request: u32, data: usize) -> io::Result<()> {
-        // SAFETY: the caller guarantees that `data` is valid. The address argument is 0, and every request that is made
-        // through this function ignores it.
+        // SAFETY: the caller guarantees that `data` is valid. The address argument is 0, which is safe because the
+        // requests that go through this function all ignore it.
         check_errno(unsafe { libc::ptrace(request as _, self.0, 0usize, data) }).map(drop)
     }
 
@@ -79,8 +79,8 @@ impl Tracee {
         unsafe { self.request(libc::PTRACE_SYSCALL as _, signal as usize) }
     }
 
-    /// Transfers a register set to or from `value`. `request` selects the direction, and `set` is the ID of the
-    /// register set, such as `NT_PRSTATUS`.
+    /// Copies a group of registers into `value`, or sets the registers from `value`. `request` selects the direction,
+    /// and `set` identifies the group, such as `NT_PRSTATUS`.
     ///
     /// # Safety
     ///
@@ -118,7 +118,7 @@ impl Tracee {
     pub fn is_entering_call(self) -> io::Result<bool> {
         let mut kind = 0u8;
         // SAFETY: the size argument is 1, so the kernel writes only one byte, to `kind`. That byte is the first field
-        // of the result.
+        // of `ptrace_syscall_info`, and holds the kind of stop.
         check_errno(unsafe {
             libc::ptrace(PTRACE_GET_SYSCALL_INFO as _, self.0, 1usize, &raw mut kind)
         })?;
@@ -151,7 +151,7 @@ impl Tracee {
         check_errno(unsafe { libc::syscall(libc::SYS_tkill, self.0, signal) }).map(drop)
     }
 
-    /// Sends a signal to the whole process. This thread must be the process's main thread.
+    /// Sends a signal to the whole process. `self` must be the process's main thread.
     pub fn signal_process(self, signal: i32) -> io::Result<()> {
         // SAFETY: the call takes no pointer.
         check_errno(unsafe { libc::kill(self.0, signal) }).map(drop)
@@ -186,6 +186,7 @@ impl Tracee {
         self.wait_with(libc::WNOHANG)
     }
 
+    /// Calls `waitpid` with additional `flags`. Returns `None` if the call was interrupted or has no stop to report.
     fn wait_with(self, flags: i32) -> io::Result<Option<Stop>> {
         let mut status = 0;
         // SAFETY: the kernel writes one integer to `status`.
@@ -211,8 +212,7 @@ impl Tracee {
     /// Lets an exiting or killed thread run to its end, and returns its exit status.
     pub fn reap(self) -> io::Result<ExitStatus> {
         loop {
-            // Ignore the result: the call fails if the thread is not stopped. In that case, the thread is already
-            // exiting.
+            // `resume` fails if the thread is not stopped. Ignore that error, because such a thread is already exiting.
             let _ = self.resume(0);
             if let Stop::Ended(status) = self.wait()? {
                 return Ok(status);
@@ -267,8 +267,8 @@ impl Tracee {
         Ok(words.map(u64::from_ne_bytes))
     }
 
-    /// Writes 64-bit words. Does nothing if `address` is null, because a program passes null to omit an optional output
-    /// argument.
+    /// Writes 64-bit words. Does nothing if `address` is null, because many system calls accept null in place of an
+    /// output pointer.
     pub fn write_words<const N: usize>(self, address: u64, words: [u64; N]) -> io::Result<()> {
         if address == 0 {
             return Ok(());

@@ -1,6 +1,6 @@
-//! Sets breakpoints at the lock operations of a supervised program (a *guest*), so that the supervisor can pause a
-//! thread there to expose races. Without breakpoints, the supervisor would miss uncontended lock operations, because
-//! they make no system calls.
+//! Sets breakpoints at the lock operations of a supervised program (a *guest*). The supervisor can pause a thread at
+//! these breakpoints to expose races. Without breakpoints, the supervisor would miss uncontended lock operations,
+//! because they make no system calls.
 //!
 //! In each time slice, a thread gets a limited number of *pause opportunities*: points at which the supervisor
 //! considers pausing it. The thread is *pausable* while it has opportunities left.
@@ -85,8 +85,8 @@ impl Guest {
         self.breakpoints(id).arm(tracee);
     }
 
-    /// Handles a `SIGTRAP` in thread `id`, and returns whether the thread pauses or continues. Returns `None` if the
-    /// signal does not come from one of these breakpoints.
+    /// Handles a `SIGTRAP` in thread `id`. The returned `Outcome` either pauses the thread or lets it continue. Returns
+    /// `None` if the signal does not come from one of these breakpoints.
     pub(in crate::platform) fn handle_breakpoint(
         &mut self,
         id: Id,
@@ -132,9 +132,9 @@ impl Guest {
         tracee.set_registers(tracee.registers()?.with_jump_to(address))
     }
 
-    /// Returns whether the process of thread `id` has other threads. A single-threaded process needs no breakpoints,
-    /// and setting them could even do harm. If the process is a `vfork` child, it shares its parent's memory, so the
-    /// breakpoints would also affect the parent.
+    /// Returns whether thread `id` shares its process with other threads. A single-threaded process needs no
+    /// breakpoints, and setting them could even do harm. If the process is a `vfork` child, it shares its parent's
+    /// memory, so the breakpoints would also affect the parent.
     fn has_other_threads(&self, id: Id) -> bool {
         let process = self.threads[&id].process;
         (self.threads.iter()).any(|(other, thread)| *other != id && thread.process == process)

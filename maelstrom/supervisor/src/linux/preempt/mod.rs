@@ -1,14 +1,14 @@
 //! Pauses the threads of a guest (a supervised program) in the middle of their work, so that other threads can overtake
 //! them.
 //!
-//! The guest runs in virtual time, in which computation takes no time. A message handler thus normally finishes
-//! before the next input arrives. A pause keeps a thread stopped while time passes, as a heavily loaded operating
-//! system would. Every resulting schedule is also possible on Linux.
+//! The guest runs in virtual time, in which computation takes no time. A message handler thus normally finishes before
+//! the next input arrives. A pause stops a thread while virtual time keeps passing. A heavily loaded operating system
+//! can stop a thread in the same way, so every resulting schedule could also occur in a real run on Linux.
 //!
-//! A thread may be paused at three kinds of places: around a write to a standard stream, at a system call that lets
-//! another thread run, and at a lock operation. Each visit to such a place is a *pause opportunity*. Module `points`
-//! finds the lock operations, and module `breakpoints` sets breakpoints on them. Goroutines need no special handling:
-//! while one thread is paused, Go runs the other goroutines on its remaining threads.
+//! A thread may be paused at three kinds of places: just before or after a write to stdout or stderr, at a system call
+//! that lets another thread run, and at a lock operation. Each visit to such a place is a *pause opportunity*. The
+//! `points` module finds the lock operations, and the `breakpoints` module sets breakpoints on them. Goroutines need no
+//! special handling: while one thread is paused, Go runs the other goroutines on its remaining threads.
 
 pub mod breakpoints;
 pub mod points;
@@ -26,39 +26,39 @@ use super::thread::{Id, Outcome, Resume};
 /// Upper bounds for the length of a pause. For each pause, one bound is chosen at random, and the length is sampled
 /// below that bound. The two short bounds reorder threads at little cost.
 ///
-/// The long bound exceeds the gap between requests, even at low request rates. It also exceeds 5 ms, after which Python
-/// forces a thread to release its global interpreter lock. Longer pauses would come close to typical application
-/// timeouts.
+/// The longest bound lets the next request arrive during a pause, even at low request rates. It also exceeds 5 ms, the
+/// interval after which Python forces a thread to release the global interpreter lock. An even longer bound would risk
+/// triggering typical application timeouts.
 const DURATION_BOUNDS: [Duration; 3] = [
     Duration::from_micros(200),
     Duration::from_millis(2),
     Duration::from_millis(20),
 ];
 
-/// A thread is paused at a given code location with probability 1/N. N is sampled from these values for each location,
-/// and is resampled every virtual second. If the probability were the same everywhere, pauses early in a handler would
-/// use up the limited pause time (see [`DEBT_FACTOR`]), and later locations would rarely be tested.
+/// At each code location, a thread is paused with probability 1/N, where N is one of these values. Each location picks
+/// its own N at random, and picks again every virtual second. If the probability were the same everywhere, pauses early
+/// in a handler would use up the limited pause time (see [`DEBT_FACTOR`]), and later locations would rarely be tested.
 const PAUSE_ODDS: [u32; 3] = [2, 8, 32];
 
-/// Pauses are rate-limited by a *debt*, a duration that decreases as virtual time passes. Each pause adds its length
-/// times this factor to the debt, so pauses take at most about a quarter of the time. Even if every pause blocks the
-/// whole guest, the guest can run for the other three quarters, so no backlog of requests builds up.
+/// Pauses are rate-limited by a *debt*, a duration that decreases as virtual time passes. A pause of length `d` adds
+/// `d * DEBT_FACTOR` to the debt, so pauses take up at most about a quarter of the virtual time. Even if every pause
+/// blocks the whole guest, the guest can run for the other three quarters, so no backlog of requests builds up.
 const DEBT_FACTOR: u32 = 4;
 
-/// No pause begins while the debt exceeds this limit. A nonzero limit lets several threads be paused at once. With the
-/// constants above, consecutive pauses add up to less than 30 ms.
+/// No pause begins while the debt exceeds this limit. A nonzero limit lets several threads be paused at once. With
+/// these constants, a series of back-to-back pauses lasts less than 30 ms in total.
 const MAX_DEBT: Duration = Duration::from_millis(20);
 
-/// The maximum number of pause opportunities per *time slice*, the period for which a thread runs before it yields or
+/// The maximum number of pause opportunities per *time slice*. A time slice lasts until the running thread yields or
 /// blocks. Each opportunity costs a ptrace stop, so without a limit, a loop that takes a lock in every iteration would
 /// be a thousand times slower. A typical message handler has about twenty opportunities.
 const MAX_OPPORTUNITIES_PER_SLICE: u32 = 64;
 
-/// The state of a guest whose threads may be paused.
+/// The state that controls the pauses in one guest.
 pub struct Preemption {
     seed: u64,
-    /// Whether pauses are allowed yet. They begin once the guest has written to standard output. Until then, the guest
-    /// may still be compiling its program.
+    /// Whether pauses are allowed yet. They begin once the guest has written to standard output. Until then, a guest
+    /// such as `go run` may still be compiling the actual program.
     has_begun: bool,
     /// The virtual time at which the debt from all previous pauses reaches zero.
     debt_end: Duration,
@@ -120,9 +120,9 @@ impl Guest {
     /// Returns the number of pause opportunities for a time slice that begins now. `resume` describes how the thread
     /// continues.
     ///
-    /// A slice has no opportunities if it resumes a spin loop that the supervisor interrupted. The interruption hit an
-    /// arbitrary instruction, so the thread would reach different breakpoints in different runs, and pauses would not
-    /// be reproducible.
+    /// A time slice gets no opportunities if the supervisor had interrupted the thread in a spin loop. Such a thread
+    /// resumes at an arbitrary instruction, so it can reach different breakpoints in different runs. Its pauses would
+    /// not be reproducible.
     pub(super) fn pause_opportunities(&self, resume: Resume) -> PauseOpportunities {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
             preemption.has_begun
@@ -172,11 +172,12 @@ impl Guest {
         Some(self.delay_thread(duration, resume))
     }
 
-    /// Removes each thread whose pause ends at this instant from `runnable`, so that the other threads run first. If no
-    /// other thread can run, `runnable` is left unchanged.
+    /// If a thread's pause ends at this instant, removes that thread from `runnable`, so that the other threads run
+    /// first. If no other thread can run, `runnable` is left unchanged.
     ///
-    /// This matters for a thread that holds an interpreter's global lock during its pause. The thread releases the lock
-    /// after the pause. If it kept running, it would reacquire the lock before any other thread had made much progress.
+    /// This matters when a thread is paused while it holds an interpreter's global lock. The thread releases the lock
+    /// after the pause. If it then kept running, it would take the lock back before any other thread had made much
+    /// progress.
     pub(super) fn deprioritize_paused_threads(&self, runnable: &mut Vec<(Id, Resume)>) {
         let was_not_paused = |(id, _): &(Id, Resume)| {
             let pause = self.threads[id].pause;

@@ -1,9 +1,9 @@
-//! Finds the *synchronization points* in the code of a traced process. A synchronization point is a lock operation. The
+//! Finds the *synchronization points* in a traced process, which are the places where its code operates on a lock. The
 //! supervisor, which traces the process, may pause a thread at such a point to expose races.
 //!
 //! Go and Rust inline their lock operations, so the points in a Go or Rust program are its atomic instructions.
-//! Programs in other languages call the C library's lock functions, so their points are in that library. Both kinds of
-//! points can be found even in a stripped executable.
+//! Programs in other languages call the C library's lock functions, so their points are in that library. Neither case
+//! needs debug symbols, so stripped executables work too.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -150,6 +150,8 @@ fn go_pause_addresses(binary: &mut Binary) -> Option<Vec<u64>> {
     let user_functions = functions.iter().filter(|function| !function.is_internal());
     let mut pause_addresses =
         addresses_around_atomics(binary, user_functions.map(|function| function.code.clone()))?;
+    // Some of Go's internal functions, such as the channel send, also synchronize goroutines. A goroutine is never
+    // paused in the middle of an internal function, so pause it at the start instead.
     pause_addresses.extend(sync_functions.map(|function| function.code.start));
     Some(pause_addresses)
 }

@@ -1,9 +1,9 @@
-//! Detects and blocks a thread that is spinning on a lock while the lock's holder is paused. The supervisor pauses
-//! threads on purpose to expose races. It also runs only one thread at a time, so the holder cannot resume until the
-//! spinning thread is blocked.
+//! Detects a thread that is spinning on a lock, and blocks that thread. The supervisor pauses threads on purpose to
+//! expose races, and a paused thread may hold a lock. Only one thread runs at a time, so a thread that spins on that
+//! lock would keep the holder from ever resuming.
 //!
-//! A spin loop makes no system calls, so the supervisor's watchdog thread has to interrupt the loop. Each interrupt
-//! arrives at an arbitrary instruction, so blocking a thread that is making progress would make the run
+//! A spin loop makes no system calls, so the supervisor's watchdog thread has to interrupt the loop. The interrupt
+//! arrives at an unpredictable instruction. If the thread were making progress, blocking it there would make the run
 //! nondeterministic. The supervisor therefore samples the thread's registers at each interrupt, and blocks the thread
 //! only if the same register values keep recurring.
 
@@ -33,8 +33,8 @@ impl RegisterSamples {
 }
 
 impl Guest {
-    /// Enables spin detection for thread `id`, which is about to run. Detection is enabled only if another thread is
-    /// paused or ready to run, because that thread could be holding a lock that thread `id` needs.
+    /// Decides whether to watch for spinning in thread `id`, which is about to run. The thread can spin only on a lock
+    /// that another thread holds, so it is watched only if another thread is paused or ready to run.
     pub(in crate::platform) fn watch_for_spins(&self, id: Id) {
         // `has_begun` is false while the program is still starting up. The supervisor pauses no threads during that
         // time.
@@ -48,7 +48,7 @@ impl Guest {
             };
             let other_may_hold_lock = self.active_pauses().next().is_some()
                 || self.threads.iter().any(is_other_ready_thread);
-            // The "computing" alarm interrupts a thread that has been running for a while.
+            // The watchdog's `Computing` alarm interrupts a thread that has been running for a while.
             self.shared
                 .watchdog
                 .set_computing_alarm_enabled(other_may_hold_lock);
@@ -57,8 +57,8 @@ impl Guest {
 
     /// Blocks a spinning thread until all current pauses have ended.
     ///
-    /// Detecting a spin is slow (0.1 s of real time). This method therefore also records the code locations of the
-    /// current pauses, and the supervisor never pauses a thread there again.
+    /// Detecting a spin takes 0.1 s of real time. To avoid paying that cost again, this method records the code
+    /// locations of the current pauses, and the supervisor pauses no more threads at those locations.
     pub(in crate::platform) fn wait_for_paused_threads(&mut self) -> Outcome {
         let pauses: Vec<Pause> = self.active_pauses().collect();
         if let Some(preemption) = &mut self.preemption {

@@ -1,5 +1,7 @@
 //! Explains the dependency cycles that the checker found. In such a cycle, each transaction must precede the next, and
 //! the last must precede the first.
+//!
+//! An explanation has a one-sentence headline, a list of events and a picture. There is one event for each dependency.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +27,8 @@ const LIST_ELEMENTS_MAX: usize = 5;
 /// The maximum length of a micro-operation's description in a picture, in characters.
 const MICRO_OP_CHARS_MAX: usize = 34;
 
-/// Explains one cycle for each type of anomaly that the checker reported. The shortest cycles come first.
+/// Explains one cycle for each type of anomaly that the checker reported. `records` holds the results and the history
+/// of the failed run. The shortest cycles come first. Among cycles of equal length, fractured reads come first.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let analysis = records.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
@@ -56,6 +59,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 
 /// A cycle of transactions, with the dependency from each transaction to the next.
 struct Cycle<'a> {
+    /// The transactions. Each is one operation in the history.
     operations: Vec<&'a Operation>,
     dependencies: &'a [Dependency],
 }
@@ -109,12 +113,13 @@ fn fractured_read_writer(dependencies: &[Dependency]) -> Option<usize> {
 
 impl<'a> Cycle<'a> {
     /// Returns the two halves of the headline. The first half, the *claim*, states what is wrong. The second half gives
-    /// the evidence. `clauses` describes the dependencies, with one clause for each.
+    /// the evidence. `clauses` holds a description of each dependency.
     fn headline_parts(&self, records: &Records<'_>, clauses: &[String]) -> (String, String) {
         let (count, dependencies) = (self.operations.len(), self.dependencies);
         let count_word = ["Two", "Three", "Four", "Five", "Six"][count - 2];
         let nodes: BTreeSet<String> = self.operations.iter().map(|op| records.node(op)).collect();
         let are_nodes_known = records.are_nodes_known(&self.operations);
+        // The subject is "transactions on n1" if the nodes are known, and "transactions of client 3" otherwise.
         let preposition = if are_nodes_known { "on" } else { "of" };
         let subject = format!("{count_word} transactions {preposition} {}", list(nodes));
         let contradiction_claim = format!("{subject} contradict each other");
@@ -129,6 +134,7 @@ impl<'a> Cycle<'a> {
         if let Some(writer) = fractured_read_writer(dependencies) {
             let (seen_dependency, missed_dependency, reader) =
                 (&dependencies[writer], &dependencies[1 - writer], 1 - writer);
+            // For example, "n1 exposed", or "client 3 saw" if the node is unknown.
             let reader_phrase =
                 records.subject_and_verb(&[self.operations[reader]], ["exposed", "saw"]);
             let [version, key, next, other_key] = [
@@ -170,6 +176,7 @@ impl<'a> Cycle<'a> {
     /// Returns the claim for a stale read: the transaction at index `reader` missed an acknowledged write.
     fn stale_read_claim(&self, records: &Records<'_>, reader: usize) -> String {
         let dependency = &self.dependencies[reader];
+        // For example, "n1 returned", or "client 3 read" if the node is unknown.
         let reader_phrase =
             records.subject_and_verb(&[self.operations[reader]], ["returned", "read"]);
         format!(
@@ -215,11 +222,11 @@ impl<'a> Cycle<'a> {
         }
     }
 
-    /// Returns the writes that a transaction missed, so that the caller can look for the cause. This applies only to
-    /// stale reads and write skew.
+    /// If the cycle is a stale read or write skew, returns the writes that its transactions failed to see. The caller
+    /// can then investigate why these writes were missed.
     ///
-    /// For other cycles, the list is empty. Such a cycle can also contain a missed write, but missing that write is not
-    /// an error in itself, so its cause would not explain the anomaly.
+    /// Returns an empty list for other cycles. A transaction in those cycles may also miss a write, but that alone is
+    /// not an error, so investigating it would not explain the anomaly.
     fn missed_writes(&self) -> Vec<Symptom<'a>> {
         let ([first, second], [a, b]) = (self.dependencies, &self.operations[..]) else {
             return Vec::new();
@@ -242,8 +249,8 @@ impl<'a> Cycle<'a> {
             .collect()
     }
 
-    /// Selects up to `MICRO_OPS_MAX` micro-operations of a transaction for the picture. Micro-operations that cause a
-    /// dependency have priority.
+    /// Selects up to `MICRO_OPS_MAX` of a transaction's micro-operations, and describes each as a `Part` of the
+    /// picture. Micro-operations that cause a dependency have priority.
     fn shown_micro_ops(&self, transaction: usize) -> Vec<Part> {
         let previous_transaction =
             (transaction + self.dependencies.len() - 1) % self.dependencies.len();
@@ -263,6 +270,8 @@ impl<'a> Cycle<'a> {
         shown_indices.sort();
         let parts = shown_indices.into_iter().map(|op_index| {
             let has_missed_a_write = outgoing.relation == "rw" && outgoing_op == Some(op_index);
+            // Find the events that this micro-operation illustrates. Event `i` describes the outgoing dependency of
+            // transaction `i`.
             let events = [
                 (outgoing_op, transaction),
                 (incoming_op, previous_transaction),
@@ -274,6 +283,7 @@ impl<'a> Cycle<'a> {
                     &step_in_words(&micro_ops[op_index], LIST_ELEMENTS_MAX),
                     MICRO_OP_CHARS_MAX,
                 ),
+                // The value that this read failed to see, if any.
                 unseen: outgoing
                     .next
                     .as_ref()

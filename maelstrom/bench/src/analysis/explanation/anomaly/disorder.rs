@@ -1,5 +1,8 @@
-//! Finds examples of two anomalies: reads that disagree about the order of a list, and transactions that overwrote the
-//! same version of a key.
+//! Finds examples of two anomalies, for use in the explanation of a failed run. In the first anomaly, two reads
+//! disagree about the order of a list. In the second, several transactions overwrite the same version of a key.
+//!
+//! A `Contradiction` is a finding of the checker. Each example is an `Anomaly`, whose `Draft` collects the events to
+//! show to the user.
 
 use std::collections::BTreeSet;
 
@@ -21,8 +24,8 @@ const READS_MAX: usize = 60;
 /// When several transactions overwrote the same version, an example shows at most this many of them.
 const OVERWRITES_MAX: usize = 3;
 
-/// Returns one example for each key whose reads disagree about the order of the list. If there is no such example,
-/// looks for transactions that overwrote the same version, and returns at most one example of that anomaly.
+/// Returns examples of reads that disagree about the order of a list, at most one per key. If there are no such
+/// examples, looks for transactions that overwrote the same version, and returns at most one example of that anomaly.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let contradictions = &records.contradictions;
     let with_flaw = |flaw: Flaw| {
@@ -53,8 +56,7 @@ fn elements(list: &Value) -> &[Value] {
     list.as_seq().unwrap_or_default()
 }
 
-/// Describes two reads that disagree about the order of a list. `contradiction` is the checker's finding, and names the
-/// list's key.
+/// Finds and describes two reads that disagree about the order of the list at `contradiction.key`.
 fn describe_order_conflict<'a>(
     records: &'a Records<'a>,
     contradiction: &'a Contradiction,
@@ -78,10 +80,11 @@ fn describe_order_conflict<'a>(
     let conflicts = pairs.filter_map(|mut pair| {
         pair.sort_by_key(|(read, _)| read.index);
         let [a, b] = pair.map(|(_, list)| elements(list));
-        // Find the first position at which the lists differ. The two elements there are the diverging elements. The
-        // clearest example is a pair in which each list contains both elements, in opposite orders. Among equally clear
-        // pairs, prefer short lists.
+        // Find the first position at which the lists differ. The elements at that position, one from each list, are
+        // called the *diverging elements*.
         let index = a.iter().zip(b).position(|(a, b)| a != b)?;
+        // The conflict is easiest to see if both lists contain both diverging elements, in opposite orders. Prefer such
+        // a pair of reads, and break ties in favor of short lists.
         let is_reversed = a.contains(&b[index]) && b.contains(&a[index]);
         Some((
             (!is_reversed, a.len() + b.len()),
@@ -91,7 +94,8 @@ fn describe_order_conflict<'a>(
     });
     let (_, [(first, first_list), (second, second_list)], diverging_elements) =
         conflicts.min_by_key(|(rank, ..)| *rank)?;
-    // The first read's diverging element is lost if it is missing from the second read and from all later reads.
+    // Check whether the first read's diverging element was lost. It counts as lost if neither the second read nor any
+    // later read contains it.
     let mut later_reads = all_reads
         .iter()
         .filter(|(read, _)| read.index >= second.index);

@@ -1,6 +1,6 @@
 //! Explains the anomalies that no other module handles. The checker reports each anomaly as a *contradiction*: a set of
 //! operations that cannot all be correct. An explanation consists of a headline and a chronological list of *events*.
-//! Here, the events are mainly those operations.
+//! In this module, most events are the contradiction's operations.
 
 use super::{Anomaly, Symptom};
 use crate::edn::Value;
@@ -18,11 +18,10 @@ const CLAIM_CHARS_MAX: usize = 220;
 const VALUE_CHARS_MAX: usize = 80;
 
 /// The maximum number of operations shown for a contradiction. An explanation has at most `EVENTS_MAX` events, and two
-/// of them are reserved for the cause of the anomaly.
+/// events are reserved for describing the cause of the anomaly.
 const OPERATIONS_MAX: usize = EVENTS_MAX - 2;
 
-/// Returns an anomaly that lists the operations of the checker's first contradiction, or `None` if there is nothing to
-/// list.
+/// Builds an `Anomaly` from the checker's first contradiction. Returns `None` if there are no operations to show.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let contradiction = records.contradictions.first()?;
     let entries = records.operations(&contradiction.operations);
@@ -137,6 +136,8 @@ fn describe_duplicate_id<'a>(
     let mut candidates = operations.iter();
     let op_on_other_node = candidates.find(|op| records.node(op) != records.node(first));
     let pair = [first, *op_on_other_node.or(operations.get(1))?];
+    // `verbs` holds two alternatives. Normally the claim names the nodes and uses the first verb. If the nodes are
+    // unknown, the claim names the clients and uses the second verb.
     let subject_phrase = |verbs| records.subject_and_verb(&pair, verbs);
     let claim = match op_on_other_node {
         Some(_) => format!(
@@ -253,9 +254,9 @@ fn describe_term_regression<'a>(
     })
 }
 
-/// Extracts a claim from a checker's message. The message may list examples on indented lines. The claim is the first
-/// example, or the first line if there are no examples. References such as `(operation 12)` are removed, because the
-/// events already show those operations.
+/// Extracts a claim from a checker's message. If the message lists examples on indented lines, the claim is the first
+/// example. Otherwise the claim is the first line. References such as `(operation 12)` are removed, because the events
+/// already show those operations.
 fn extract_claim(text: &str) -> String {
     let mut lines = text.lines();
     let first = lines.next().unwrap_or_default();

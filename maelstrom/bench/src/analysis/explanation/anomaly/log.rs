@@ -28,7 +28,7 @@ const OPERATIONS_MAX: usize = 6;
 /// The checker's name for the anomaly in which several messages have the same offset.
 const INCONSISTENT_OFFSETS: &str = "inconsistent-offsets";
 
-/// The anomalies that an incorrect poll can cause even when the stored log is correct.
+/// The anomalies that can result from a bug in polling, even if the stored log is correct.
 const POLL_ANOMALIES: [&str; 7] = [
     "lost-write",
     "unreached",
@@ -68,15 +68,15 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let collisions = collisions.take(COLLISIONS_MAX);
     let collision_examples =
         collisions.map(|(key, pair)| describe_collision(records, key, pair.each_ref()));
-    // The caller tries to find the cause behind each example. If it finds no cause at all, it shows the first example.
-    // The grid goes first because it is more informative than a pair of colliding sends.
+    // The caller looks for the root cause of each example, and falls back to the first example if it finds no cause.
+    // Put the grid first, because it is more informative than a pair of colliding sends.
     describe_all_in_grids(records)
         .take(1)
         .chain(collision_examples)
         .collect()
 }
 
-/// Describes two sends that were assigned the same offset. The log's other anomalies follow from this collision.
+/// Describes two sends that were assigned the same offset. Such a collision also causes other anomalies in the log.
 fn describe_collision<'a>(
     records: &'a Records<'a>,
     key: &'a Value,
@@ -154,8 +154,8 @@ fn describe_in_grid<'a>(
     columns.truncate(OFFSETS_MAX);
     columns.sort();
     let failed_send = affected.find_failed_send(key);
-    // An explanation also lists its operations as events, and each grid row holds the index of its event. If there is a
-    // failed send, that send is event 0 and has no row, so the indices then start at 1.
+    // Besides the grid, the explanation has a list of events, one per operation. Each row stores the index of its
+    // event. A failed send is event 0 but has no row, so in that case the first row refers to event 1.
     let rows = shown_views.iter().zip(failed_send.iter().len()..);
     let rows = rows.map(|(view, event)| GridRow {
         event,
@@ -187,7 +187,8 @@ fn describe_in_grid<'a>(
             key,
             proof: &contradiction.operations,
         });
-        // Look for a send that the proof's last poll missed, although the send had completed before the poll began.
+        // Take the last poll in the proof. Look for a message that this poll missed, although the message's send had
+        // completed before the poll began.
         let poll = views.iter().rfind(|view| {
             !view.is_send && contradiction.operations.contains(&view.operation.index)
         });
@@ -254,7 +255,7 @@ impl<'a> AffectedMessages<'a> {
         let others = others.into_iter().filter(|view| is_relevant(view));
         let mut shown_views: Vec<&LogView<'_>> = Vec::new();
         for view in proof.into_iter().chain(others).chain(furthest_poll) {
-            // Skip a poll if a view that is already selected has the same messages.
+            // Skip a poll if it has the same messages as a previously selected view.
             let is_redundant = shown_views
                 .iter()
                 .any(|other| other.messages == view.messages);
@@ -365,9 +366,9 @@ impl<'a> AffectedMessages<'a> {
             views.map(|view| view.operation).collect()
         };
         let (sends, polls) = (operations_of(true), operations_of(false));
-        // Builds the subject and verb of a sentence about the sends, or about the polls if the grid shows no send.
-        // `verbs[0]` is used if the subject is a node. If the nodes are unknown, the subject is a client and `verbs[1]`
-        // is used.
+        // Builds the subject and verb of a sentence about the sends. If the grid shows no send, it uses the polls
+        // instead. The result names the nodes that served the operations, as in "n0 assigned" (`verbs[0]`). If those
+        // nodes are unknown, it names the clients, as in "client 3 got" (`verbs[1]`).
         let describe_senders = |verbs: [&str; 2]| {
             records.subject_and_verb(if sends.is_empty() { &polls } else { &sends }, verbs)
         };

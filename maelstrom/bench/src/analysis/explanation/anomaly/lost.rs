@@ -1,4 +1,4 @@
-//! Finds set elements that were acknowledged but are missing from a later read.
+//! Finds lost elements of a set. An element is *lost* if it was acknowledged but is missing from a later read.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::explanation::draft::Draft;
 use crate::explanation::records::Records;
 use crate::history::Operation;
 
-/// The maximum number of lost elements to examine when looking for the clearest cause.
+/// The maximum number of lost elements for which `find` builds examples.
 const MAX_LOST_ELEMENTS: usize = 8;
 
 /// Returns examples of lost elements. Each example pairs an element with one read that lacks it.
@@ -20,15 +20,16 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(MAX_LOST_ELEMENTS) {
         let set_reads = records.recent_set_reads(&lost.element);
-        // Make an example for every node whose last read lacks the element, because some nodes give clearer
-        // explanations than others. Suppose that a message to n1 was dropped, and that n1 would have passed the element
-        // on to n2. Then n1 is a better example than n2.
+        // Make an example for every node whose last read lacks the element, because the loss is easier to explain at
+        // some nodes than at others. For example, suppose that n1 should have forwarded the element to n2, but the
+        // message to n1 was dropped. Both nodes lack the element, but n1 is closer to the cause.
         let mut seen_nodes = BTreeSet::new();
+        // The reads are sorted from newest to oldest, so this keeps each node's last read.
         let last_reads = set_reads
             .iter()
             .filter(|set_read| seen_nodes.insert(&set_read.node));
-        // Keep a read only if it began after the element was first acknowledged or read, which happened at history
-        // index `lost.known`.
+        // Ignore reads that began before the element was known to exist. `lost.known` is the history index at which the
+        // element was first acknowledged or returned by a read.
         let reads_without_element = last_reads.filter(|last_read| {
             !last_read.has_element
                 && records.invocation_and_completion(last_read.read).0.index > lost.known
@@ -68,10 +69,12 @@ fn build_example<'a>(
     let mut adds = records.history.pairs().map(|(add, _)| add);
     let add = adds.find(|add| add.f != "read" && add.value == *element)?;
     let mut draft = Draft::new(records);
+    // The explanation describes each read only by whether it returned this element.
     draft.subject.member = Some(element);
     let add_event = draft.add_operation(add, Tone::Plain);
     let read_with_element = read_with_element.or_else(|| records.history.get(lost.last_present?));
-    // Show `read` as contradicting a read that did contain the element. If there is no such read, use the add instead.
+    // The explanation shows two events that contradict each other. One is `read`. The other is a read that did contain
+    // the element, or the add if there is no such read.
     let contradicted_event = read_with_element.map_or(add_event, |read_with_element| {
         draft.add_operation(read_with_element, Tone::Established)
     });
@@ -82,7 +85,7 @@ fn build_example<'a>(
         (_, Some(node)) => format!("{node} had acknowledged it"),
         (_, None) => "it had been acknowledged".to_owned(),
     };
-    // The first verb is used if the subject is a node, and the second if it is a client.
+    // This gives a phrase such as "n1 did not return", or "client 3 did not read" if the node is unknown.
     let reader_phrase = records.subject_and_verb(&[read], ["did not return", "did not read"]);
     Some(Anomaly {
         detail: Some(detail),

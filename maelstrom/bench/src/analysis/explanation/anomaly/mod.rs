@@ -1,5 +1,5 @@
-//! Finds the client operations that show an anomaly by contradicting each other. This module only describes what the
-//! clients observed. The detectors in module `detect` then look for the cause.
+//! Finds examples of anomalies. An example consists of client operations that contradict each other. This module only
+//! describes what the clients observed. The detectors in module `detect` then look for the cause.
 
 mod cycle;
 mod disorder;
@@ -42,7 +42,7 @@ pub(super) enum Symptom<'a> {
     WrongSum { read: &'a Operation },
     /// An operation did not see the effect of an earlier operation.
     MissedWrite(MissedWrite<'a>),
-    /// A compare-and-set succeeded, and the history of its key is not linearizable.
+    /// A compare-and-set succeeded on a key whose history is not linearizable.
     CompareAndSet {
         operation: &'a Operation,
         key: &'a Value,
@@ -66,8 +66,8 @@ pub(super) enum Symptom<'a> {
     LostState([&'a Operation; 2]),
     /// Two purchase orders together exceeded a product's stock.
     Oversold([&'a Operation; 2]),
-    /// A poll of a Kafka-style log did not return a record that had been sent earlier. Polls are allowed to lag, so
-    /// slow replication alone does not explain this symptom.
+    /// A poll of a Kafka-style log did not return a message that had been sent earlier. Polls are allowed to lag, so
+    /// the detectors never blame slow replication for this symptom.
     MissingFromPoll(MissedWrite<'a>),
     /// Polls of a key skipped offsets or went backward. `proof` holds the history indices of the operations that show
     /// the problem.
@@ -106,8 +106,10 @@ impl<'a> Anomaly<'a> {
     }
 }
 
-/// Returns examples of the run's most important anomaly, clearest first.
+/// Returns examples of the run's most important anomaly, clearest first. `records` holds the run's history, network
+/// messages and checker results.
 pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
+    // The finders are listed in order of importance.
     let finders: [&dyn Fn() -> Vec<Anomaly<'a>>; 8] = [
         &|| lost::find(records),
         &|| register::find(records),
@@ -124,7 +126,7 @@ pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         .unwrap_or_default()
 }
 
-/// Returns one example of each anomaly that is a cycle of transactions or that concerns a Kafka-style log.
+/// Returns one example of each anomaly in two families: cycles of transactions, and anomalies of Kafka-style logs.
 pub(super) fn cycle_and_log_examples<'a>(
     records: &'a Records<'a>,
 ) -> impl Iterator<Item = Anomaly<'a>> {

@@ -9,14 +9,13 @@ use crate::explanation::records::{Records, format_duration};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 
-/// The maximum number of recent writes to consider. This limit applies in two places: in the search for a faulty
-/// compare-and-set, and in the list of writes that `fallback_pattern` shows.
+/// The maximum number of recent writes to consider when explaining a violation.
 const MAX_WRITES: usize = 6;
 
 /// The maximum number of keys to examine when looking for the clearest explanation.
 const MAX_KEYS: usize = 6;
 
-/// Returns one example of a violation for each non-linearizable key. The examples with the fewest events come first.
+/// Returns one example of a violation for each non-linearizable key. The shortest examples come first.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     // The checker reports every linearizability violation as `Flaw::Stale`.
     let violations = records
@@ -59,16 +58,17 @@ struct Register<'a> {
     invalid_call: Call<'a>,
     /// The other operations that began before `invalid_call` completed.
     other_calls: Vec<Call<'a>>,
-    /// The history indices of the operations that prove the violation.
+    /// The checker's proof of the violation: the history indices of operations that contradict each other.
     proof: &'a [usize],
 }
 
-/// A description of a violation, with the operations that contradict the invalid call.
+/// Describes a violation, and lists the operations that explain why the *invalid call* (`Register::invalid_call`)
+/// cannot be linearized.
 #[derive(Default)]
 struct Pattern<'r, 'a> {
     /// The sentence that states what is wrong.
     claim: String,
-    /// The earlier writes to show as background. Usually, they wrote the value that was observed.
+    /// The earlier writes to show as background. Usually, they wrote the value that the invalid call observed.
     earlier_writes: Vec<&'r Call<'a>>,
     /// The operation that most directly contradicts the invalid call. Usually, it shows the value that the register
     /// really had.
@@ -167,6 +167,7 @@ impl<'a> Register<'a> {
             let value = witness.value_after().unwrap_or(&Value::Nil).to_prose();
             let label = format!("has {value}");
             let node = records.node(witness.invocation);
+            // In the diagram, show the witness's value on the timeline of its node.
             draft.mark_on_lane(event, Shape::Span, Tone::Established, &label, &node);
             event
         });
@@ -246,8 +247,8 @@ impl<'a> Register<'a> {
                 && is_before_invalid_call
                 && call.value_after().is_some_and(|other| other != value)
         });
-        // Prefer the operation that wrote the newest value. It is more informative than an operation that only read the
-        // value.
+        // Find the newest value, and cite the operation that wrote it if possible. A write is more informative than a
+        // read of the same value.
         let newest_value = newer_calls
             .clone()
             .max_by_key(|call| call.completion_index())?
@@ -291,8 +292,8 @@ impl<'a> Register<'a> {
             .or(other_read.access.written)
             .is_none();
         // Find the last write of the value that `other_read` returned. Prefer a write that ran on the same node as the
-        // invalid read. Such a write shows that the node once had that value, so a message must have restored the old
-        // value.
+        // invalid read. Such a write shows that the node once had the newer value, so a message must have restored the
+        // old one.
         let node = |call: &Call<'_>| self.records.node(call.invocation);
         let other_value = other_read.access.observed?;
         let writers = self
@@ -356,7 +357,7 @@ impl<'a> Register<'a> {
     }
 }
 
-/// Returns a sentence that says that the `overwriters` all replaced the same value.
+/// Returns a sentence stating that the `overwriters` all replaced the same value.
 pub(super) fn double_overwrite_claim(
     records: &Records<'_>,
     key: &Value,

@@ -10,6 +10,7 @@ use crate::workload::OrdersAnalysis;
 /// The maximum number of stock movements (restocks and orders) in an explanation. Older movements are omitted.
 const MOVEMENTS_MAX: usize = 8;
 
+/// Returns the anomaly with its explanation, or `None` if overselling is not the checker's first finding.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let analysis = records.results.workload_as::<OrdersAnalysis>()?;
     let is_oversold = records.contradictions.first()?.anomaly == "oversold";
@@ -42,6 +43,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
                 format!("{node} restocked {quantity} of {product}: {stock_phrase}."),
             ],
         };
+        // The tone sets the color in the diagram: `Wrong` for an error, and `Established` for an undisputed fact.
         let tone = if stock < 0 {
             Tone::Wrong
         } else {
@@ -59,7 +61,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let has_several_sellers = sale_operations
         .iter()
         .any(|sale| records.node(sale) != seller);
-    // `subject_and_verb` takes one verb phrase for nodes and one for clients. Here they are the same.
+    // Build a phrase such as "n1 and n2 took orders for it". If the nodes are unknown, the phrase names the clients
+    // instead. `subject_and_verb` takes a verb for each of these two cases.
     let sellers_phrase = has_several_sellers
         .then(|| records.subject_and_verb(&sale_operations, ["took orders for it"; 2]));
     let claim = format!("{seller} oversold product {product} by {}", -stock);

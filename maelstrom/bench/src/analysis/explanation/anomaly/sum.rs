@@ -18,6 +18,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
     };
+    // `analysis.errors` holds the wrong final reads.
     analysis
         .errors
         .iter()
@@ -41,7 +42,7 @@ fn describe_wrong_read<'a>(
     }
     let detail = first_impossible_read(records, wrong_read).map(|(read, violated_bound)| {
         draft.add_operation(read, Tone::Wrong);
-        // The first verb is used if the subject is a node, and the second if it is a client.
+        // Build a phrase such as "n1 already returned" or, if the node is unknown, "client 1 had already read".
         let reader_phrase = records.subject_and_verb(&[read], ["already returned", "had already read"]);
         let (value, read_secs) = (&read.value, read.time.as_secs_f64());
         format!(

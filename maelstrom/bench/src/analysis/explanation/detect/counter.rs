@@ -84,8 +84,8 @@ fn numeric_value(access: &Access) -> Option<i128> {
         .map(i128::from)
 }
 
-/// A message to the reading node that may carry additions. `amount` is the sum of the numbers in one field of that
-/// message.
+/// An amount that may represent one or more additions. Another node sent it to the reading node in the message `row`.
+/// `amount` is the sum of the numbers in one field of that message.
 #[derive(Clone, Copy)]
 struct Delta {
     row: Row,
@@ -93,7 +93,8 @@ struct Delta {
 }
 
 impl WrongRead<'_> {
-    /// Returns whether losing an addition of this amount would cause an error with the observed sign.
+    /// Returns whether losing an addition of `amount` would cause an error with the observed sign. To ask the same
+    /// about counting an addition twice, negate `amount`.
     fn loss_matches_error_sign(&self, amount: i128) -> bool {
         amount.signum() == -self.error.signum()
     }
@@ -109,8 +110,8 @@ impl WrongRead<'_> {
 
     /// Returns whether an overwrite undid an addition.
     ///
-    /// A node may legitimately overwrite its own sum, so two writes from the same node must meet an extra condition.
-    /// Each write must equal the value that the node read before it, plus a single addition.
+    /// A node may legitimately overwrite its own sum. If both writes come from the same node, this method therefore
+    /// requires more evidence: each written value must equal the node's preceding read plus a single addition.
     fn undoes_add(&self, overwrite: &Overwrite<'_>) -> bool {
         let change = |read: Option<&Access>, write: &Access| {
             Some(numeric_value(write)? - numeric_value(read?)?)
@@ -175,8 +176,8 @@ impl WrongRead<'_> {
             })
     }
 
-    /// Detects that a node wrote one addition to a service twice. The evidence is that the node changed a key by some
-    /// amount more often than its clients added that amount. Assumes that each write to a key applies one addition.
+    /// Detects that a node wrote one addition to a service twice. For example, the node increased a key by 3 twice, but
+    /// its clients added 3 only once. Assumes that each write to a key applies one addition.
     fn detect_double_write(&self) -> Option<Cause> {
         let (records, table) = (self.records, self.records.table);
         records.accesses().iter().find_map(|accesses| {
@@ -209,8 +210,8 @@ impl WrongRead<'_> {
         })
     }
 
-    /// Returns the additions of amount `value` that the sender of `message` was asked to perform. Additions that were
-    /// invoked after the message was sent are not included.
+    /// Returns the additions that a node had received from clients by the time it sent `message`. Includes only the
+    /// additions whose amount equals `value`.
     fn adds_before(
         &self,
         message: &MessageRow,
@@ -260,8 +261,8 @@ impl WrongRead<'_> {
         deltas
     }
 
-    /// Returns whether the wrong read equals `own_sum` plus all deltas that had arrived. A delta that the network
-    /// duplicated counts twice.
+    /// Returns whether the wrong read equals the reading node's own additions plus all deltas that had arrived by then.
+    /// A delta that the network duplicated counts twice.
     fn read_includes_every_copy(&self, deltas: &[Delta]) -> bool {
         let received_amounts = deltas.iter().map(|delta| {
             let message = &self.records.table.rows[delta.row];
@@ -297,16 +298,18 @@ impl WrongRead<'_> {
             let message = &table.rows[delta.row];
             let (amount, second) = (delta.amount, delta.row);
             if message.is_duplicated {
+                // The network duplicated this message, so both copies have the same row.
                 return Some(Cause::CountedTwice {
                     amount,
                     first: second,
                     second,
                 });
             }
-            // The delta is a repeat if the sender delivered this amount more often than its clients added the amount.
+            // The delta is a retransmission if this amount arrived from the sender more often than the sender's clients
+            // added it.
             //
             // If no client added this amount, the message may carry the sum of a batch of additions. It then counts as
-            // a repeat only if the network dropped the acknowledgement of an identical earlier message.
+            // a retransmission only if the network dropped the acknowledgement of an identical earlier message.
             let add_count = self.adds_before(message, amount).count();
             let earlier_rows = arrived_deltas[..position]
                 .iter()
@@ -339,8 +342,8 @@ impl WrongRead<'_> {
         let example = dropped_deltas
             .clone()
             .find(|delta| self.loss_matches_error_sign(delta.amount))?;
-        // With retries, the same addition can be dropped several times, so the dropped amounts may exceed the deficit.
         let deficit = total - amount(self.read);
+        // With retries, the same addition can be dropped several times, so `dropped_sum` may exceed `deficit`.
         let explains_deficit = dropped_sum == deficit
             || (dropped_sum.signum() == deficit.signum() && dropped_sum.abs() > deficit.abs());
         (self.read_includes_every_copy(deltas) && explains_deficit).then(|| {
@@ -357,6 +360,7 @@ impl WrongRead<'_> {
         let table = self.records.table;
         let own_sum = self.own_sum();
         let mut endpoint_pairs = table.rows.iter().map(|row| table.ends(row));
+        // If no messages were recorded at all, assume that the node received some.
         let has_received_messages = endpoint_pairs.len() == 0
             || endpoint_pairs
                 .any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);

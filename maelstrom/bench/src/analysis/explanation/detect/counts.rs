@@ -1,5 +1,5 @@
-//! Parses the counts in the messages between the nodes of a counter workload. A message holds either a single sum or a
-//! map with one count per node.
+//! Parses the counts that nodes send each other in a counter workload. A message holds either a single sum or a map
+//! with one count per node.
 
 use std::collections::BTreeMap;
 
@@ -8,8 +8,8 @@ use serde_json::{Map, Value as Json};
 /// Describes where a message body stores the sender's counts.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Format {
-    /// The names of the fields that hold the counts. This is either one field, or a field for increments followed by a
-    /// field for decrements.
+    /// The names of the fields that hold the counts. There are one or two fields. If there are two, the first holds the
+    /// increments and the second holds the decrements.
     fields: Vec<String>,
     /// In a per-node map, each value may be an array such as `[version, count]`. This is the index of the count within
     /// such an array, or `None` if the values are plain numbers.

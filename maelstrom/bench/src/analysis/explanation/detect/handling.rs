@@ -1,8 +1,7 @@
 //! Reconstructs how a node handled an operation: where it forwarded the request, and which servers it waited for.
 //!
 //! A *server* is a node or a key-value service. The `MessageTable` lists all messages of a run in the order in which
-//! they were sent, and a `Row` is an index into that table. A request's `answer` is the row of its reply. An
-//! `Execution` records where and when an operation was executed.
+//! they were sent, and a `Row` is an index into that table. The `answer` field of a request holds the row of its reply.
 
 use serde_json::Value as Json;
 
@@ -40,8 +39,8 @@ pub(super) fn detect_premature_error(
     })
 }
 
-/// Returns the operation's execution if the executing node replied from its local state alone. Returns `None` if that
-/// node first exchanged messages with another server.
+/// Returns where and when an operation was executed, provided that the executing node replied from its local state
+/// alone. Returns `None` if that node exchanged messages with another server before it replied.
 pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
     let execution = execution_on_last_node(records, operation)?;
     let request = execution
@@ -63,8 +62,8 @@ pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> O
     (!has_waited).then_some(execution)
 }
 
-/// Returns where and when an operation was executed. If its request was forwarded, the executing node is the last node
-/// in the chain.
+/// Returns where and when an operation was executed. If its request was forwarded, the last node to receive the request
+/// counts as the executing node.
 pub(super) fn execution_on_last_node(
     records: &Records<'_>,
     operation: &Operation,
@@ -96,7 +95,7 @@ fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
     let copies = rows_sent_while_handling(table, request, reply_row).filter(|&row| {
         let (message, values) = (&table.rows[row], scalars(table, row));
         let [_, receiver] = table.ends(message);
-        // A copy either has the request's message type, or names that type in its body.
+        // A copy either has the same message type as the request, or contains that type as a string in its body.
         let has_request_type =
             message.kind == kind || values.contains(&table.kinds[kind].as_str().into());
         has_request_type
@@ -120,7 +119,8 @@ fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
     })
 }
 
-/// Returns the messages that a node sent to other servers between receiving `request` and sending the reply.
+/// Returns the rows of the messages that a node sent to other servers while it handled `request`. Handling lasts from
+/// the request's arrival until the reply.
 fn rows_sent_while_handling(
     table: &MessageTable,
     request: Row,

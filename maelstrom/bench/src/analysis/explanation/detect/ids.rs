@@ -10,16 +10,16 @@ use crate::explanation::cause::Cause;
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// Timestamp IDs keep pace with the clock, so the offset between an ID and the time of its reply is nearly constant.
-/// The offset may vary by a fraction of the run's duration, and this number is the denominator of that fraction.
+/// If IDs are timestamps, the offset between an ID and the time of its reply is nearly constant. The offset must vary
+/// by less than the run's duration divided by this number.
 const OFFSET_TOLERANCE_DENOMINATOR: i128 = 8;
 
 /// The years 2001 to 2100, in nanoseconds since the Unix epoch. IDs count as timestamps only if they lie in this range.
 /// This rules out a counter that keeps pace with the clock only because requests arrive at a steady rate.
 const PLAUSIBLE_TIMESTAMPS: Range<i128> = 978_307_200_000_000_000..4_102_444_800_000_000_000;
 
-/// Two nodes count as generating the same sequence of IDs if the sequences share a prefix of this length. A shorter
-/// prefix could match by chance.
+/// Two sequences of IDs are considered the same if they share a prefix of this length. A shorter prefix could match by
+/// chance.
 const COMMON_PREFIX_MIN: usize = 3;
 
 /// Above this magnitude, a double cannot represent every integer. IDs of at least this magnitude count as *large*.
@@ -60,8 +60,8 @@ pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
 }
 
 /// Detects that distinct IDs became equal because they were rounded to doubles. The duplicate ID must be large, and
-/// every large ID must look like a double that Go or JavaScript printed. These languages print as few significant
-/// digits as possible, and pad the number with zeros.
+/// every large ID must look like a double that Go or JavaScript printed. These languages print only enough significant
+/// digits to identify the double, and fill the remaining places with zeros.
 pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
     let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
     as_large_number(&records.ok_completion(duplicate)?.value)?;
@@ -77,9 +77,11 @@ pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> O
     (ids.len() > 1 && ids.iter().all(is_double)).then_some(Cause::RoundedIds)
 }
 
-/// Detects that a node forgot its earlier IDs in a restart. The two `operations` returned the same ID. The same node
-/// must have handled both, and must have been killed between them. The node may have contacted other servers after the
-/// restart, but the duplicate shows that it did not recover enough state.
+/// Detects that a node forgot its earlier IDs when it restarted. `operations` are the two operations that returned the
+/// same ID. This cause fits if one node handled both operations and was killed between them.
+///
+/// It does not matter whether the node tried to recover its state from other servers. The duplicate ID shows that any
+/// such recovery was incomplete.
 pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
     let [first, second] =
         operations.map(
@@ -114,6 +116,7 @@ pub(super) fn detect_same_sequence(
             .map(|op| op.value.clone())
             .collect::<Vec<Value>>()
     });
+    // A node that keeps returning one constant does not generate a sequence.
     let is_sequence =
         prefix.len() == COMMON_PREFIX_MIN && prefix.windows(2).all(|pair| pair[0] != pair[1]);
     (nodes[0] != nodes[1] && is_sequence && prefix == other_prefix)

@@ -1,8 +1,8 @@
-//! Finds the first message that a node merged incorrectly in a counter workload.
+//! In a counter workload, finds the first message that a node merged incorrectly.
 //!
 //! When a node receives a count, it merges that count into its own count by some rule, such as taking the maximum. The
 //! messages do not reveal the rule. This module therefore replays the recorded messages under each common rule, and
-//! accepts a rule only if it explains the value of every read in the run.
+//! accepts a rule only if the replay reproduces the result of every read. Such a rule *explains* the run.
 //!
 //! A node keeps either a single count or one count per node. In both cases, the node's *sum* is its view of the whole
 //! counter.
@@ -54,7 +54,7 @@ pub(super) fn find_first_wrong_merge(records: &Records<'_>) -> Option<Merge> {
     {
         return None;
     }
-    // Name a rule only if all replays that explain the run agree on it.
+    // Report the rule only if all replays that explain the run agree on it.
     if merges
         .iter()
         .any(|other| (other.rule, other.is_per_node) != (first_merge.rule, first_merge.is_per_node))
@@ -96,7 +96,7 @@ struct CounterTrace<'a> {
     /// The events, in chronological order. Each has its time in microseconds, its row in `table`, and its kind.
     events: Vec<(i64, usize, CounterEvent)>,
     reads: Vec<Read>,
-    /// For each node, the `add` operations that it received and their deltas, in order of arrival.
+    /// The `add` operations that each node received, in order of arrival. Each operation is paired with its delta.
     adds: BTreeMap<usize, Vec<(&'a Operation, i128)>>,
     /// The bodies of the messages between nodes, keyed by their row in `table`.
     bodies: BTreeMap<usize, Map<String, Json>>,
@@ -182,7 +182,8 @@ impl<'a> CounterTrace<'a> {
 }
 
 /// Identifies the additions that a sum includes. An entry `(node, n)` stands for the first `n` additions that `node`
-/// received from clients. A prefix is enough, because nodes always send their entire count.
+/// received from clients. Nodes always send their entire count, so a sum that includes one of a node's additions also
+/// includes that node's earlier additions.
 type IncludedAdds = BTreeMap<usize, usize>;
 
 /// A node's counts, from time `since_us` until the node's next state begins.
@@ -284,7 +285,7 @@ fn replay_with_rule(
         values.any(|state| sum(&state.counts) == read.value) || start == 0 && read.value == 0
     };
     // Reject this format if the messages carry individual additions (deltas) rather than sums. Such messages cause many
-    // mismatches, because only a node's first delta equals its sum.
+    // mismatches, because a delta equals the sender's sum only for the sender's first addition.
     let messages_carry_sums = mismatch_count * MESSAGES_PER_MISMATCH < message_count;
     wrong_merge.filter(|_| messages_carry_sums && trace.reads.iter().all(is_explained))
 }
@@ -295,7 +296,7 @@ mod tests {
     use crate::workload::GCounter;
 
     /// Explains a small run, and returns the explanation's headline. In the run, `n0` adds 3 and `n1` adds 4. Then `n0`
-    /// sends `n1` a message with the fields in `message`. Finally, a client reads the value `read` from `n1`.
+    /// sends `n1` a message with the fields in `message`. Finally, a client's read at `n1` returns `read_value`.
     fn headline(message: &str, read: i64) -> String {
         let history = format!(
             "0 invoke add 3\n0 ok add 3\n1 invoke add 4\n1 ok add 4\n\

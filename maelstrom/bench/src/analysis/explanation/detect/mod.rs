@@ -1,5 +1,6 @@
 //! Detects the causes of anomalies. A *symptom* is something that went wrong in a history, such as a missing set
-//! element. A *detector* searches the records of a run for a [`Cause`] that could explain a symptom.
+//! element. A *detector* searches a run's records (its history, messages and faults) for a [`Cause`] that could explain
+//! a symptom.
 
 mod counter;
 mod counts;
@@ -17,9 +18,9 @@ use super::records::Records;
 use crate::net::Fate;
 use crate::values::{ValueFields, ValueKind, element};
 
-/// The maximum number of replay candidates of each kind. A *replay candidate* is a dropped message or a fault that may
-/// have caused the anomaly. Each candidate is tested by replaying the run without that drop or fault. A failing run
-/// that has been minimized typically stays within this limit.
+/// A *replay candidate* is a dropped message or a fault that may have caused the anomaly. To test a candidate, Eddy
+/// replays the run without that drop or fault. Eddy tests at most this many drops, and at most this many faults. That
+/// is typically enough for a failing run that has been minimized.
 const REPLAY_CANDIDATES_MAX: usize = 2;
 
 /// Returns the possible causes of an anomaly, most specific first. `examples` lists instances of the anomaly, and must
@@ -32,8 +33,8 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
     });
     let missing_elements: Vec<String> = missing_elements.collect();
     // For a set, `fields` identifies the message fields that carry elements. For a counter, `merge` is the first
-    // incorrect merge of two counter states. Finding either one takes a pass over all messages, so do it once here
-    // instead of once per example.
+    // incorrect merge of two counter states. Both are found by scanning all messages, so they are computed once and
+    // shared by all examples.
     let find_fields = || {
         ValueFields::learn(
             records.history,
@@ -45,6 +46,7 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
     let fields = (!missing_elements.is_empty())
         .then(find_fields)
         .flatten()
+        // Discard the fields if they do not show how the elements in a node's last read reached that node.
         .filter(|fields| set::explains_reads(records, fields));
     let is_counter = matches!(
         examples
@@ -155,8 +157,8 @@ fn run_detectors(
 /// Returns the dropped messages and the faults that are worth testing by replay.
 ///
 /// If the run has more than `REPLAY_CANDIDATES_MAX` faults, only the faults that were active during the anomaly are
-/// considered. If that still leaves too many faults, no fault is returned. Likewise, no dropped message is returned if
-/// there are too many of them.
+/// considered. If those still exceed the limit, no faults are returned. Likewise, no dropped messages are returned if
+/// their number exceeds the limit.
 fn replay_candidates(
     records: &Records<'_>,
     anomaly: &Anomaly<'_>,

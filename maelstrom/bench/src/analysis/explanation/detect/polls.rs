@@ -11,8 +11,8 @@ use crate::explanation::anomaly::{LogView, sent_keys};
 use crate::explanation::cause::{Cause, PollOrder, PollStart};
 use crate::explanation::records::Records;
 
-/// Polls must skip at least this many distinct messages before the detector concludes that they always skip the
-/// requested offset. A single missing message may simply have been lost.
+/// The detector needs this many distinct skipped messages to conclude that polls always skip the requested offset. A
+/// single skipped message may simply have been lost.
 const MIN_SKIPPED_MESSAGES: usize = 2;
 
 /// The maximum number of keys whose polls are compared. Each key requires a pass over the history.
@@ -32,7 +32,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
         if poll.first_returned < poll.requested {
             return Some(Cause::PollFromWrongOffset { poll });
         }
-        // Find the send of a message that the poll skipped. `poll.first` is the first offset that the poll returned.
+        // Find a send whose message the poll skipped.
         let send = sends
             .iter()
             .find(|send| (poll.requested..poll.first_returned).contains(&send.offset_range().0))?;
@@ -41,6 +41,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
             records.invocation_and_completion(operation).0.index,
             records.node(operation),
         );
+        // The poll overtook the send if both ran on the same node and the send had not completed when the poll began.
         if send.operation.index > poll_invocation_index && records.node(send.operation) == node {
             return Some(Cause::PollOvertookSend {
                 poll,
@@ -150,8 +151,8 @@ fn detect_out_of_order_poll(polls: &[&LogView<'_>], proof: &[usize]) -> Option<C
 /// Detects a poll that skipped an in-flight message. A message is *in flight* if its send has not completed when the
 /// poll begins.
 ///
-/// Returns `None` if any poll also skipped a message that was not in flight. In that case a different bug is skipping
-/// messages, and it may have hit the in-flight message by chance.
+/// Returns `None` if any poll skipped a message whose send had already completed. That points to a different bug, which
+/// could also explain why the in-flight message was skipped.
 fn detect_skipped_in_flight_send(
     records: &Records<'_>,
     sends: &[&LogView<'_>],

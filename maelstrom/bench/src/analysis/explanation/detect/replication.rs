@@ -2,10 +2,11 @@
 //! particular cause, and returns `None` if that cause does not apply.
 //!
 //! A node may forward a client's request, so the detectors examine the node that actually executed the operation. Some
-//! detectors blame that node's local state. They apply only if the node replied without consulting another server,
-//! which is the case if `local_execution` returns `Some`.
+//! detectors blame that node's local state. These detectors apply only if the node replied without consulting another
+//! *server* (a node, or a service such as `lin-kv`). The function `local_execution` checks this condition.
 //!
-//! The input includes a table of all messages in the run. A *row* is the index of a message in that table.
+//! `Records` holds the data of a run, including a table of all messages. A *row* is the index of a message in that
+//! table.
 
 use super::handling::{execution_on_last_node, local_execution};
 use crate::edn::Value;
@@ -109,8 +110,8 @@ pub(super) fn detect_split_brain(
     })
 }
 
-/// Detects that a node executed `first`, was killed, and after its restart executed `second` without consulting another
-/// server.
+/// Detects a kill between the two operations. A node executed `first`, and was then killed and restarted. The same node
+/// then executed `second` without consulting another server.
 pub(super) fn detect_kill(
     records: &Records<'_>,
     [first, second]: [&Operation; 2],
@@ -197,8 +198,8 @@ fn detect_update_in_transit(
             execution: execution.clone(),
         });
     };
-    // Look for a later message that restored the old value. Ignore messages that contain both values, such as a log or
-    // a batch, because such a message may list the old value before the new one.
+    // Look for a later message that restored the old value. Ignore messages that contain both values. Such a message
+    // may be a log or a batch in which the new value overwrites the old value.
     let message = *rows_with_old_value.iter().rfind(|row| {
         arrival_time(row).is_some_and(|at| updated_at < at && at < execution.replied_at)
             && !rows_with_new_value.contains(row)

@@ -1,5 +1,6 @@
-//! Detects causes that involve the key-value services: lost updates, ignored errors and stale reads. Each `detect_*`
-//! function returns the cause of an anomaly, or `None` if its cause does not apply.
+//! Detects mistakes in how nodes use a key-value service, such as lin-kv. Lost updates, ignored errors and stale reads
+//! can each be the cause of an anomaly. Each `detect_*` function looks for one cause, and returns `None` if it does not
+//! find that cause.
 //!
 //! An `Access` is a completed read or write that a node sent to a service. `records.accesses()` returns one list of
 //! accesses per key. An access's `request` and `reply` are indices into the table of all messages.
@@ -13,8 +14,8 @@ use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role, scalars};
 
-/// Returns the read that the same node completed immediately before it sent `access`. Returns `None` if that node's
-/// previous access was a write, or if there was no previous access.
+/// Finds the last access that a node completed before it sent `access`. Returns that earlier access if it is a read,
+/// and `None` otherwise.
 fn read_before<'x>(
     table: &MessageTable,
     earlier_accesses: &'x [Access],
@@ -28,7 +29,8 @@ fn read_before<'x>(
     previous.filter(|previous| previous.is_read)
 }
 
-/// A lost update. A node read a key and then wrote to it, and so overwrote another write that the read had missed.
+/// A lost update. A node read a key, and the read missed another write. The node then wrote to the key, which overwrote
+/// the missed write.
 pub(super) struct Overwrite<'a> {
     /// The read on which `lost_write` was based, if any.
     pub base_read: Option<&'a Access>,
@@ -120,8 +122,8 @@ pub(super) fn detect_lost_update(
     })
 }
 
-/// Detects that a node implemented a client's compare-and-set with an unconditional write, and overwrote a value that
-/// the client did not expect. `arguments` is `[key, from, to]`.
+/// Detects that a node executed a client's compare-and-set as an unconditional write, although the stored value was not
+/// `from`. `arguments` is `[key, from, to]`.
 pub(super) fn detect_unchecked_write(
     records: &Records<'_>,
     cas: &Operation,
@@ -157,8 +159,9 @@ pub(super) fn detect_unchecked_write(
     })
 }
 
-/// Detects that a node acknowledged a client's write although a service had rejected the node's attempt to store it.
-/// Returns `None` if the node did anything else that could have stored the write.
+/// Detects that a node ignored a *refusal*, which is an error reply from a service. The node failed to store a client's
+/// write, but acknowledged the write anyway. Returns `None` if the node did anything else that could have stored the
+/// write.
 pub(super) fn detect_ignored_refusal(
     records: &Records<'_>,
     operation: &Operation,
@@ -190,8 +193,9 @@ pub(super) fn detect_ignored_refusal(
     })
 }
 
-/// Detects that a node's last access to some key during `operation` was a stale read: the read missed the latest write
-/// to that key. If `element` is given, it must occur in the value of that write, but not in the value that was read.
+/// Detects that a node got a stale read from a service while it handled `operation`. For each key, only the operation's
+/// last access is considered. If `element` is given, the read counts only if it lacks `element` and the latest write
+/// contains `element`.
 pub(super) fn detect_stale_read(
     records: &Records<'_>,
     operation: &Operation,

@@ -14,12 +14,12 @@ use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 use crate::values::{ValueFields, element};
 
-/// Returns whether the recorded messages account for each node's last read. They do if they show the node receiving
-/// every element in that read. `fields` identifies the message fields that carry elements. Only the elements in
-/// `fields.traced_values()` are checked.
+/// Returns whether the recorded messages explain each node's last read. A read is explained if, for each of its
+/// elements, some message brought that element to the node. `fields` identifies the message fields that carry elements.
+/// Only the elements in `fields.traced_values()` are checked.
 ///
-/// If the result is `false`, the nodes also send elements in a form that Eddy cannot parse, such as ranges. An element
-/// may then have reached a node even though no message appears to carry it.
+/// A result of `false` suggests that the nodes send some elements in a form that Eddy cannot parse, such as ranges. An
+/// element may then have reached a node even though no message appears to carry it.
 pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) -> bool {
     let mut seen_nodes = BTreeSet::new();
     let reads = records
@@ -60,6 +60,7 @@ pub(super) fn find_cause(
     fields: &ValueFields<'_>,
     missing: MissingElement<'_>,
 ) -> Option<Cause> {
+    // `spread` records which nodes the element reached, and by which messages.
     let spread = fields.spread(&element(missing.element)?)?;
     let node = records.endpoint_index(&records.node(missing.read))?;
     let set_reads = records.recent_set_reads(missing.element);
@@ -86,7 +87,8 @@ pub(super) fn find_cause(
     }
 }
 
-/// Returns the reason why a read lacks an element, even though the element reached the node.
+/// Handles the case in which the element did reach the node. Returns the reason why the read still lacks the element.
+/// `set_reads` is ordered latest first.
 fn find_cause_after_arrival(
     records: &Records<'_>,
     missing: MissingElement<'_>,
@@ -106,8 +108,8 @@ fn find_cause_after_arrival(
         .iter()
         .find(|set_read| set_read.has_element && set_read.read.time < read_at)
         .map(|set_read| set_read.read.time);
-    // The node certainly had the element at `last_held_at`: the time when the element arrived or was last read,
-    // whichever is later. A kill can be the cause only if it happened between that time and the next read.
+    // `last_held_at` is the last time at which the node certainly had the element. If the node was killed between that
+    // time and the next read, the kill explains the loss.
     let last_held_at = last_read_with_element_at
         .unwrap_or(received_at)
         .max(received_at);
@@ -135,9 +137,9 @@ fn find_cause_after_arrival(
     }
 }
 
-/// Returns a `NotForwarded` cause if a neighbor of `node` returned the element in a read. A neighbor is a node that
-/// either exchanged messages with `node` or is adjacent to it in the topology. Neighbors that exchanged messages are
-/// preferred, because a program may ignore the topology.
+/// Returns a `NotForwarded` cause if a read shows that a neighbor of `node` had the element. A node counts as a
+/// neighbor if it exchanged messages with `node`, or if the two are adjacent in the topology. The first kind of
+/// neighbor is preferred, because a program may ignore the topology.
 fn find_non_forwarding_neighbor(
     table: &MessageTable,
     spread: &Spread<'_>,
@@ -176,14 +178,16 @@ fn find_non_forwarding_neighbor(
             neighbor_read: holder.read.index,
         })
     });
+    // The neighbors that exchanged messages with `node` sort first.
     causes.min()
 }
 
-/// Finds a message whose contents overwrote the set of `node`. A correct node would have computed the union of the two
-/// sets.
+/// Finds a message that made `node` overwrite its own set with the set in the message. A correct node would have
+/// computed the union of the two sets. `reads` holds the node's reads, latest first.
 ///
-/// Two observations identify such a message. Before the message arrived, the node had `element`, as a read or a sent
-/// message shows. Afterward, the node has only the elements from the message, plus any that clients added later.
+/// Two observations identify such a message. First, the node had `element` before the message arrived: the node
+/// returned the element in a read, or sent it in a message. Second, the node's next read contains only the elements
+/// from the message, plus any that clients added later.
 fn find_replacing_message(
     records: &Records<'_>,
     element: &Value,

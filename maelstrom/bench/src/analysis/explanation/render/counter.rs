@@ -2,6 +2,8 @@
 //!
 //! Each `render_*` function handles one cause, and returns a clause that describes it. The clause becomes part of the
 //! explanation's headline. Most of the functions also add evidence to `draft`, the explanation under construction.
+//!
+//! An *addition* is an `add` operation. A `Row` is an index into the table of all messages in the run.
 
 use std::time::Duration;
 
@@ -10,8 +12,8 @@ use crate::explanation::cause::{Merge, MergeRule, Row};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::to_history_time;
 
-/// The maximum number of additions to show for a wrong merge. If the merged counts include more additions, none are
-/// shown.
+/// The maximum number of additions to show for a wrong merge. If the merge involves more additions than this, the
+/// explanation shows none of them.
 const ADDS_MAX: usize = 4;
 
 /// Describes a node that merged a received count into its own count and got a wrong result.
@@ -55,8 +57,8 @@ pub(super) fn render_wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String
     format!("{text}, as if {assumption}")
 }
 
-/// Describes an addition that a node counted twice. `first` and `second` are the rows of the two copies in the message
-/// table. They are the same row if the network duplicated one message.
+/// Describes an addition that a node counted twice. `first` and `second` are the two messages that carried the
+/// addition. They are equal if the network duplicated one message.
 pub(super) fn render_counted_twice(
     draft: &mut Draft<'_>,
     amount: i128,
@@ -101,8 +103,8 @@ pub(super) fn render_counted_twice(
     )
 }
 
-/// Describes additions that never reached a node. `dropped_count` messages were dropped. `message` is one example, and
-/// `amount` is the addition that it carried.
+/// Describes additions that never reached a node. `dropped_count` is the number of dropped messages. `message` is one
+/// of those messages, and `amount` is the amount that it would have added.
 pub(super) fn render_dropped_additions(
     draft: &mut Draft<'_>,
     amount: i128,

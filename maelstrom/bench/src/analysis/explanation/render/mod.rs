@@ -1,8 +1,8 @@
 //! Renders the cause of an anomaly for the user. All text that describes a cause is in this module.
 //!
 //! An *explanation* consists of a headline, a list of events and a picture. The first half of the headline states the
-//! anomaly, and the second half states its cause. Rendering a cause yields that second half, and adds supporting events
-//! to the list and the picture.
+//! anomaly, and the second half states its cause. The `render_*` functions return that second half. They also add
+//! supporting events to the list and the picture.
 
 mod counter;
 mod polls;
@@ -291,8 +291,9 @@ fn render_local_reply(draft: &mut Draft<'_>, execution: &Execution) -> String {
     )
 }
 
-/// Describes a node that forwarded an operation and then returned a definite error, which claims that the operation had
-/// no effect. `message` and `error` are the rows of those two messages in the message table.
+/// Describes a node that forwarded an operation and then returned a definite error. Such an error claims that the
+/// operation had no effect. `message` is the forwarded request, and `error` is the reply to the client. Both are
+/// indices into the table of all messages in the run.
 fn render_premature_error(
     draft: &mut Draft<'_>,
     operation: usize,

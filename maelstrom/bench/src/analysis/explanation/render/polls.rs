@@ -59,7 +59,7 @@ pub(super) fn render_skipped_in_flight_send(
     send_index: usize,
     offset: i64,
 ) -> String {
-    // The tone selects how the diagram draws the send. `Established` marks a fact that the anomaly contradicts.
+    // `Tone::Established` makes the diagram draw the send as a known fact, which the poll contradicts.
     draft.add_operation_by_index(send_index, Tone::Established);
     let node = draft.records.node(draft.records.operation(send_index));
     format!("the poll skipped offset {offset} while its send on {node} was still in progress")

@@ -1,9 +1,9 @@
 //! Describes anomalies that were caused by the way nodes used a key-value service, such as lin-kv.
 //!
-//! Each `render_*` function handles one cause, which its doc comment describes. The function returns a clause that
-//! states the cause, for use in the explanation's headline. It also adds the evidence to the *draft*, which is the
-//! explanation under construction. Each piece of evidence becomes an *event* in the draft, and a `Tone` selects the
-//! event's color.
+//! Each `render_*` function describes one cause. It returns a clause for the explanation's headline, and adds the
+//! evidence to the *draft*, which is the explanation under construction. Each piece of evidence becomes an *event* in
+//! the draft. A `Tone` colors the event as an established fact, an outdated fact (`Past`), a wrong result, or plain
+//! context.
 //!
 //! A `Row` identifies a message by its index in the run's message table.
 
@@ -14,7 +14,7 @@ use crate::explanation::Tone;
 use crate::explanation::cause::Row;
 use crate::explanation::draft::Draft;
 
-/// The length of the longest value that an explanation quotes, in characters.
+/// An explanation quotes a value only if the value has at most this many characters.
 const VALUE_CHARS_MAX: usize = 16;
 
 /// A summary of an *access*: one read or write that a node sent to a service.
@@ -71,8 +71,8 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSumm
     summary
 }
 
-/// A node computed `write` from the result of `read`, and overwrote `lost_write` without having seen it. `same_read` is
-/// the read on which `lost_write` was based. It is `Some` only if both reads returned the same value.
+/// A node computed `write` from the result of `read`, and overwrote `lost_write` without having seen it. If
+/// `lost_write` was based on another read that returned the same value as `read`, that read is `same_read`.
 pub(super) fn render_lost_update(
     draft: &mut Draft<'_>,
     same_read: Option<Row>,
@@ -168,7 +168,8 @@ pub(super) fn render_overwrote_after_restart(
         add_access(draft, old, Tone::Established),
         add_access(draft, new, Tone::Wrong),
     );
-    // `add_fault` takes a sender and a receiver. For a kill, pass the killed node as both.
+    // The second argument names the two ends of the link that the fault affected. For a kill, pass the killed node as
+    // both ends.
     draft.add_fault(&draft.records.faults[kill_index], Some([new.node; 2]));
     let old_count = match &old.value {
         Some(value) => format!("count of {value}"),

@@ -11,10 +11,11 @@ use crate::explanation::{Record, Shape, Tone};
 /// The maximum number of messages to show for one path. If a path is longer, only its last messages are shown.
 const PATH_MESSAGES_MAX: usize = 3;
 
-/// Adds the cause of a missing element to the anomaly's draft explanation.
+/// Explains why an element is missing, by adding events to the anomaly's draft explanation.
 ///
-/// The explanation's headline has two halves: what went wrong (`anomaly.claim`), and why. This function makes the first
-/// half more specific, and returns the second half. It returns `None` if `cause` is not about a missing element.
+/// The explanation's headline has two parts: a *claim*, which says what went wrong, and a reason. This function
+/// replaces `anomaly.claim` with a more specific claim, and returns the reason. It returns `None` if `cause` is not
+/// about a missing element.
 pub(super) fn render(
     anomaly: &mut Anomaly<'_>,
     missing: MissingElement<'_>,
@@ -56,7 +57,7 @@ pub(super) fn render(
         } => {
             add_path(draft, &path.rows);
             let kill = &records.faults[*kill];
-            // `add_fault` expects the two ends of a link, but a kill involves only one node.
+            // `add_fault` expects a sender and a receiver. A kill involves only one node, so pass that node twice.
             draft.add_fault(kill, Some([&node, &node]));
             draft.close_spans(&node, kill.from);
             (
@@ -154,8 +155,8 @@ pub(super) fn render(
     Some(text)
 }
 
-/// Draws a bar on the diagram's lane for `node`, starting at `event`. The bar is labeled "has" if `tone` is
-/// `Established`, and "should have" otherwise.
+/// Draws a bar in the node's lane of the diagram, starting at `event`. If `tone` is `Established`, the bar's label says
+/// that the node has `value`. Otherwise the label says that the node should have it.
 fn mark_membership(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str) {
     let verb = if tone == Tone::Established {
         "has"
@@ -165,9 +166,11 @@ fn mark_membership(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, 
     draft.mark_on_lane(event, Shape::Span, tone, &format!("{verb} {value}"), node);
 }
 
-/// Adds the last few messages in `rows` to the draft. All of these messages carry `value`. The diagram shows each
-/// receiver as having the value, or as missing it if the message never arrived. Returns the index of the last added
-/// event, or `None` if `rows` is empty.
+/// Adds the last few messages in `rows` to the draft. `rows` holds indices into the run's message table, and all of
+/// these messages carry `value`. If a message arrived, the diagram shows that its receiver has the value. Otherwise the
+/// diagram shows that the receiver should have it.
+///
+/// Returns the index of the last event that was added, or `None` if `rows` is empty.
 fn add_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
     let table = draft.records.table;
     let mut last_event = None;

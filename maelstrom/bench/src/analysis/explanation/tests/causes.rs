@@ -8,9 +8,9 @@ use crate::workload::GSet;
 
 /// Builds a run from a history and a list of messages, and explains that run.
 ///
-/// Each line of `messages` has the form `MILLISECONDS FROM TO TYPE FIELDS`. A message arrives immediately. If its line
-/// starts with `x`, it is dropped instead. A message of type `error` or `*_ok` replies to the oldest unanswered request
-/// from its receiver to its sender.
+/// Each line of `messages` has the form `MILLISECONDS FROM TO TYPE FIELDS`. A message arrives immediately, unless its
+/// line starts with `x`, which marks it as dropped. A message of type `error` or `*_ok` is a reply. A reply from A to B
+/// answers the oldest open request from B to A.
 ///
 /// History entries are 10 ms apart, so a client request that is sent at `t` ms belongs to the entry at index `t / 10`.
 pub(super) fn explain_with_messages(
@@ -46,8 +46,7 @@ pub(super) fn explain_with_messages(
     explain_run(workload, history, &log)
 }
 
-/// Returns a history in which two concurrent additions are followed by a final read on `n2`, which returns
-/// `read_result`.
+/// Returns a history with two concurrent additions and a final read. The read goes to `n2` and returns `read_result`.
 fn two_adds_history([first, second]: [i64; 2], read_result: &str) -> String {
     format!(
         "0 invoke add {first}\n1 invoke add {second}\n0 ok add {first}\n1 ok add {second}\n\
@@ -55,8 +54,8 @@ fn two_adds_history([first, second]: [i64; 2], read_result: &str) -> String {
     )
 }
 
-/// Some nodes write a random value to a key-value service only to make their next read fresh. Overwriting such a value
-/// loses no addition.
+/// Some nodes write a random value to a key-value service, just to ensure that their next read is not stale. That value
+/// is not part of the counter, so overwriting it is harmless.
 #[test]
 fn overwritten_random_value_is_not_a_lost_update() {
     let cause = |values| {
@@ -413,8 +412,8 @@ fn off_by_one_is_blamed_only_if_every_poll_skips_an_offset() {
         0 ok send [[:send "k" [3 8]]]
         0 invoke poll [[:poll]]
         0 ok poll [[:poll {"k" [[3 8]]}]]"#;
-    // The first poll requests offset 0 but starts at offset 1. The second poll starts at offset 3, so it skips an
-    // offset if it requests offset 2, but not if it requests offset 3.
+    // The first poll asks for offset 0 but gets offset 1, so it skips an offset. The second poll always gets offset 3.
+    // It skips an offset if `second_offset` is 2, and is correct if `second_offset` is 3.
     let explanation = |second_offset: i64| {
         let polls = format!(
             "40 c0 n0 poll \"offsets\": {{\"k\": 0}}\n100 c0 n0 poll \"offsets\": {{\"k\": {second_offset}}}"

@@ -1,4 +1,5 @@
-//! Tests that an explanation blames a dropped message only if replays of the run confirm that cause.
+//! Tests how replays verify the explanation of a failed run. An explanation may blame a dropped message only if replays
+//! of the run confirm that cause.
 
 use super::*;
 use crate::net::Intervention;
@@ -6,15 +7,16 @@ use crate::net::Intervention;
 /// Returns the explanation for `LOST_VALUE_HISTORY`. In that run, n2 never received value 8, because the message with
 /// ID 3 was dropped.
 ///
-/// The arguments give n2's final read in two fake replays. One replay delivers the dropped message, and n2 reads
-/// `read_if_delivered`. The other replay has no faults at all, and n2 reads `read_without_faults`.
+/// This function fakes two replays, and each argument is the result of n2's final read in one of them.
+/// `read_if_delivered` is for a replay that delivers the dropped message. `read_without_faults` is for a replay that
+/// has no faults at all.
 fn explain_with_replays(read_if_delivered: &str, read_without_faults: &str) -> Explanation {
     let settings = Settings::new(&Broadcast, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     let check_history = |text: &str| {
         let history = notation::history(text);
         (check::check(&history, &Broadcast, &settings, None), history)
     };
-    // The message log entries for message 3: n1 sends it to n2, and a partition drops it.
+    // These two log lines describe message 3: n1 sends it to n2, and a partition drops it.
     let dropped_message = [
         r#"[40200,3,"n1","n2",null,{"type":"share","value":8}]"#,
         r#"[41200,3,"partitioned"]"#,
@@ -56,8 +58,9 @@ fn cause_is_refuted_if_the_anomaly_remains() {
     );
 }
 
-/// Delivering the message restores value 8, but that replay still fails, because value 9 is missing. The dropped
-/// message then counts as the cause (`ReplayCures`) only if the replay without faults passes.
+/// Delivering the message restores value 8, but that replay still fails, because value 9 is missing. After such a
+/// partial fix, the dropped message counts as the cause only if the replay without faults passes.
+/// `Evidence::ReplayCures` represents this case.
 #[test]
 fn partial_fix_requires_a_passing_fault_free_replay() {
     assert_eq!(

@@ -1,7 +1,7 @@
-//! Tests that the explanation of an anomaly names the right *cause* when a node mishandles a single request. Most tests
-//! compare a run that contains the mistake with a similar run that does not.
+//! Tests that the explanation of an anomaly names the right cause. In each test, a node mishandles a request. Most
+//! tests compare a run that contains the mistake with a similar run that does not.
 //!
-//! Each line of a history has the form `PROCESS TYPE FUNCTION VALUE`. Each line of a message list has the form
+//! Each line of a history has the form `PROCESS TYPE FUNCTION VALUE`. Each line of the `messages` argument has the form
 //! `MILLISECONDS FROM TO TYPE FIELDS`.
 
 use super::causes::explain_with_messages;
@@ -36,7 +36,8 @@ fn premature_error_is_detected_unless_the_write_was_rejected() {
     );
 }
 
-/// Node n1 returns a stale read. The cause is `local-answer` only if n1 replied without contacting another node.
+/// Node n1 returns a stale read. If n1 replied without contacting another node, the reported cause is `local-answer`.
+/// Otherwise no cause is named.
 #[test]
 fn stale_read_is_blamed_on_replying_from_local_state() {
     let history = "
@@ -56,8 +57,8 @@ fn stale_read_is_blamed_on_replying_from_local_state() {
     assert_eq!(cause("\n21 n1 n0 confirm\n22 n0 n1 confirm_ok"), None);
 }
 
-/// The first poll skips offset 1. The cause is `poll-overtook-send` only if the send for that offset was still in
-/// progress during the poll.
+/// The first poll skips offset 1. If the send for that offset was still in progress during the poll, the reported cause
+/// is `poll-overtook-send`. Otherwise no cause is named.
 #[test]
 fn poll_gap_is_blamed_on_a_send_only_if_it_was_in_progress() {
     let cause = |before_poll: &str, after_poll: &str| {

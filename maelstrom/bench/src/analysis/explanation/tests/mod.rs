@@ -1,9 +1,10 @@
 //! Tests the explanations of anomalies. Each test defines a small run, and checks the headline or the events of its
 //! explanation.
 //!
-//! A run consists of a history and, optionally, a *message log*. In that log, a send appears as
-//! `[microseconds, id, from, to, operation, body]`, where `operation` is a history index or `null`. An arrival appears
-//! as `[microseconds, id]`, and a drop as `[microseconds, id, reason]`.
+//! A run consists of a history and, optionally, a *message log*. The log gets the line
+//! `[microseconds, id, from, to, operation, body]` when a message is sent. `operation` is the history index of the
+//! client operation that caused the message, or `null` if unknown. The log gets `[microseconds, id]` when the message
+//! arrives, or `[microseconds, id, reason]` when it is dropped.
 
 mod causes;
 mod experiments;
@@ -80,7 +81,7 @@ pub(super) const LOST_VALUE_HISTORY: &str = "
     2 invoke read nil
     2 ok read []";
 
-/// The message log lines for the clients' two broadcast requests in `LOST_VALUE_HISTORY`.
+/// The part of the message log that records the two broadcast requests in `LOST_VALUE_HISTORY`.
 const REQUESTS: [&str; 4] = [
     r#"[1000,1,"c5","n0",0,{"type":"broadcast","message":7}]"#,
     "[1000,1]",
@@ -107,6 +108,7 @@ fn lost_value_is_blamed_on_the_dropped_message() {
     );
     let lines = [&REQUESTS[..], &log].concat().join("\n") + "\n";
     let table = MessageTable::read(lines.as_bytes()).unwrap();
+    // `paths` describes how each given value spread through the cluster.
     assert_eq!(
         paths(&notation::history(LOST_VALUE_HISTORY), &table, &[8.into()]),
         [
@@ -127,7 +129,7 @@ fn lost_value_is_blamed_on_the_dropped_message() {
     let Picture::Timeline(timeline) = &explanation.picture else {
         panic!("the picture should be a timeline");
     };
-    // `clash` holds the indices of the two events that contradict each other.
+    // `clash` holds the indices of two events that contradict each other: the correct event and the wrong event.
     assert_eq!(
         timeline
             .clash
@@ -138,7 +140,7 @@ fn lost_value_is_blamed_on_the_dropped_message() {
 
 #[test]
 fn unrelated_field_is_not_mistaken_for_the_value() {
-    // The field `waited` is already 8 before the value 8 is broadcast, so that field cannot be carrying the value.
+    // The field `waited` equals 8 only by coincidence: it is already 8 before any client broadcasts the value 8.
     let log = [
         REQUESTS[0],
         REQUESTS[1],
@@ -369,7 +371,7 @@ fn explanation_of_write_skew_shows_the_missed_writes() {
         panic!("the picture should be a cycle");
     };
     assert_eq!(transactions.len(), 2);
-    // The first transaction's read missed the value 1.
+    // `parts[1]` is the first transaction's read, and `unseen` is the value that the read missed.
     assert_eq!(transactions[0].parts[1].unseen.as_deref(), Some("1"));
 }
 

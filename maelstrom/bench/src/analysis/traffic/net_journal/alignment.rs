@@ -17,8 +17,8 @@ pub(super) struct Request<'a> {
 /// The clock offset between a journal and a history, and the operation that caused each request.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Alignment {
-    /// The start time of the history, in microseconds on the journal's clock. This is `None` if the journal has no
-    /// requests or the history has no operations.
+    /// The history's *origin* (its time zero), in microseconds on the journal's clock. This is `None` if the journal
+    /// has no requests or the history has no operations.
     pub origin_us: Option<i64>,
     /// Maps the message ID of each request to the operation that caused it. An operation is identified by the history
     /// index of its invocation.
@@ -95,14 +95,14 @@ fn spans_by_process(history: &History) -> BTreeMap<u64, Vec<Span>> {
     processes
 }
 
-/// Estimates the start time of the history on the journal's clock.
+/// Estimates the history's origin on the journal's clock.
 ///
-/// A client sends a request shortly after it invokes an operation. The send time (on the journal's clock) minus the
-/// invocation time (on the history's clock) is therefore the start time plus a short delay. The smallest such
-/// difference is the best estimate.
+/// A client sends a request shortly after it invokes an operation. The send time is on the journal's clock, and the
+/// invocation time is on the history's clock. Their difference is therefore the origin plus a short delay. The smallest
+/// such difference is the best estimate.
 ///
-/// This function pairs the nth request with the nth invocation. If there are more or fewer requests than invocations,
-/// it uses only the first pair.
+/// This function pairs the nth request with the nth invocation. If the numbers of requests and invocations differ,
+/// later pairs may be mismatched, so it uses only the first pair.
 fn estimate_origin_us(
     requests: &[Request<'_>],
     processes: &BTreeMap<u64, Vec<Span>>,
@@ -123,7 +123,7 @@ fn estimate_origin_us(
         .min()
 }
 
-/// Returns the operation in `spans` that is in progress at `at_us`.
+/// Returns the span that contains the time `at_us`, if any.
 fn span_at(spans: &[Span], at_us: i64) -> Option<&Span> {
     let invoked_count = spans.partition_point(|span| span.invoked_us <= at_us);
     spans[..invoked_count]

@@ -1,4 +1,5 @@
-//! Reads Fressian, the binary format of Maelstrom's message journal. Only the subset needed for JSON data is supported.
+//! Reads Fressian, the binary format of Maelstrom's message journal. This reader supports only the parts of Fressian
+//! that JSON data needs.
 //!
 //! Each value starts with a one-byte *code*, which gives the value's type. Some codes also hold a small integer, a
 //! length or an index.
@@ -6,7 +7,7 @@
 use anyhow::{Context, Result, bail};
 use serde_json::Value as Json;
 
-/// The maximum nesting depth, which is the same as in `serde_json`.
+/// The maximum nesting depth. `serde_json` has the same limit.
 const DEPTH_MAX: usize = 128;
 
 /// The code that ends a list of unknown length.
@@ -28,7 +29,7 @@ impl std::error::Error for Truncated {}
 /// its fields.
 pub struct Reader<'a> {
     input: &'a [u8],
-    /// The cached values, which later values may refer to by index.
+    /// The cached values. The input can repeat a cached value by giving its index.
     cache: Vec<Json>,
     /// The number of fields of each struct type. The types are indexed in the order in which the input defines them.
     struct_field_counts: Vec<usize>,
@@ -142,8 +143,7 @@ impl<'a> Reader<'a> {
         Ok(size.try_into()?)
     }
 
-    /// Reads a packed integer, whose high bits are stored in `code` and whose low bits are the next `length` bytes.
-    /// `zero_code` is the code for which the high bits are zero.
+    /// Reads a packed integer. Its high bits are `code - zero_code`, and its low bits are the next `length` bytes.
     fn read_packed_integer(&mut self, code: u8, zero_code: u8, length: usize) -> Result<Json> {
         let high_bits = i64::from(code) - i64::from(zero_code);
         let low_bytes = self.read_bytes(length)?.iter();
@@ -176,8 +176,8 @@ impl<'a> Reader<'a> {
         Ok(String::from_utf8_lossy(self.read_bytes(length)?).into_owned())
     }
 
-    /// Reads a string that is preceded by its length. If `is_continued` is true, this is only one chunk of the string,
-    /// and the next value holds the rest.
+    /// Reads a string that is preceded by its length. If `is_continued` is true, the length covers only the first chunk
+    /// of the string, and the next value holds the rest.
     fn read_long_string(&mut self, is_continued: bool) -> Result<String> {
         let length = self.read_size()?;
         let mut text = self.read_string(length)?;
@@ -223,8 +223,8 @@ impl<'a> Reader<'a> {
             .context("a value refers to an unknown cache entry")
     }
 
-    /// Reads the fields of a struct. For a struct with a single field, such as an encoded vector, returns that field
-    /// rather than a list of one field.
+    /// Reads the fields of a struct, and returns them as a list. If the struct has only one field, returns just that
+    /// field. For example, a vector is encoded as such a struct.
     fn read_struct(&mut self, struct_type: usize) -> Result<Json> {
         match *self
             .struct_field_counts

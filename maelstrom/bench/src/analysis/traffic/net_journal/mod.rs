@@ -23,9 +23,9 @@ use fressian::{Reader, Truncated};
 /// The name of the journal's directory within a run's directory.
 pub const NET_JOURNAL: &str = "net-journal";
 
-/// The maximum age, in microseconds, at which an undelivered message still counts as in flight when a run ends. If the
-/// run had partitions, an older undelivered message counts as dropped. This guess is needed because Maelstrom does not
-/// record drops.
+/// The longest time that a message is assumed to be in flight, in microseconds. Maelstrom does not record drops, so
+/// this module has to guess them. In a run with partitions, a message counts as dropped if it is still undelivered when
+/// the run ends and is older than this limit.
 const IN_FLIGHT_MAX_US: i64 = 2_000_000;
 
 /// The types of the requests that set up the nodes before the history begins.
@@ -59,8 +59,8 @@ struct Message {
 ///
 /// `has_partitions` says whether the run injected partitions. Undelivered messages can count as dropped only if it did.
 ///
-/// Times in the table are relative to the start of the history, and each client request is linked to its operation. The
-/// journal contains neither that start time nor those links, so this function estimates them.
+/// Times in the returned table are relative to the start of the history, and each client request is linked to its
+/// operation. The journal contains neither that start time nor those links, so this function estimates them.
 ///
 /// # Errors
 ///
@@ -100,8 +100,8 @@ fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
     }
 }
 
-/// Builds a message table from the events. Each event is translated into a line of Eddy's message log, which the table
-/// then parses. That log numbers the messages in the order in which they were sent.
+/// Builds a message table from the events. The table can parse Eddy's own message log, so each event is first
+/// translated into a line of that log. The log numbers the messages in the order in which they were sent.
 fn build_table(
     mut events: Vec<Event>,
     history: &History,
@@ -208,8 +208,8 @@ mod tests {
     #[test]
     fn truncation_is_tolerated_but_garbage_is_rejected() {
         assert_eq!(read_events(&JOURNAL[..JOURNAL.len() - 1]).unwrap().len(), 4);
-        // The inputs are plain text, lists that are nested too deeply, and references to an undefined cached value and
-        // to an undefined struct type.
+        // The four inputs are: plain text, too deeply nested lists, a reference to an undefined cached value, and a
+        // reference to an undefined struct type.
         for garbage in [&b"hello"[..], &[0xe5; 1000], &[0x85], &[0xa3]] {
             assert!(read_events(garbage).is_err(), "{garbage:?}");
         }

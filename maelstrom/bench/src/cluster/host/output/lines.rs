@@ -2,7 +2,7 @@
 
 use memchr::memchr2;
 
-/// The capacity in bytes to which the buffer shrinks after a long line has enlarged it.
+/// After a long line has been removed, the buffer shrinks back to this capacity, in bytes.
 const MAX_RETAINED_CAPACITY: usize = 1 << 17;
 
 /// Assembles lines from chunks of bytes.
@@ -15,7 +15,7 @@ pub(super) struct LineBuffer {
     buffer: Vec<u8>,
     /// The number of bytes at the start of the buffer that are known to contain no line break.
     searched_bytes: usize,
-    /// Whether the last line ended with a carriage return, which may be the first half of a CRLF.
+    /// Whether the last byte was a carriage return, which may be the first half of a CRLF.
     follows_carriage_return: bool,
 }
 

@@ -25,9 +25,8 @@ pub(super) struct NodeLog {
     logged_bytes: u64,
     /// The number of bytes that were left out because the log had reached its size limit, `NODE_LOG_BYTES`.
     pub(super) omitted_bytes: u64,
-    /// The last lines that the node has logged since it last started, oldest first. Two kinds of lines are excluded:
-    /// reports of the node's state (`state {…}`), and lines that merely repeat a message that the node sent or
-    /// received.
+    /// The last lines that the node has logged since it last started, oldest first. This excludes state reports
+    /// (`state {…}`), and lines that merely echo a sent or received message.
     pub(super) recent_lines: VecDeque<String>,
     /// A detector for stack traces. It sees all lines, including lines that did not fit into the log.
     pub(super) traces: TraceDetector,
@@ -58,7 +57,7 @@ impl NodeLog {
         self.file.as_ref().map(|(path, _)| path.as_path())
     }
 
-    /// Returns whether the node has never written to stderr.
+    /// Returns true if the node has written nothing to stderr.
     pub(super) fn is_empty(&self) -> bool {
         self.logged_bytes + self.omitted_bytes == 0
     }
@@ -160,8 +159,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("n0.log");
         let mut log = NodeLog::create(Some(path.clone())).unwrap();
-        // With its newline, each line is 1 MiB. The log holds 32 MiB, so it omits the 33rd line, and also the final
-        // line, which is 8 bytes long.
+        // With its newline, each line is 1 MiB. The log holds 32 MiB, so it omits the 33rd line. It also omits the last
+        // line, `the end`, which takes 8 bytes with its newline.
         let line = "x".repeat((1 << 20) - 1);
         for _ in 0..33 {
             log.append(std::slice::from_ref(&line));

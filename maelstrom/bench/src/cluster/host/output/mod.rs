@@ -1,8 +1,8 @@
-//! Handles the output of node programs. A node writes its messages to stdout. Its stderr carries log lines and reports
-//! of its state.
+//! Handles the output of node programs. A node writes its messages to stdout. It uses stderr for log lines and for
+//! reports about its own state.
 //!
-//! The *host*, which runs the node programs, passes their raw output to [`Outputs`]. That type splits the output into
-//! lines, writes the log files and enforces the [limits](crate::limits).
+//! The *host* runs the node programs and passes their raw output to [`Outputs`], which splits the output into lines,
+//! writes the log files and enforces the [limits](crate::limits).
 
 mod lines;
 mod log;
@@ -26,7 +26,7 @@ use lines::LineBuffer;
 use log::{NodeLog, append_recent_lines};
 pub(crate) use report::crash_cause_from_log;
 
-/// The maximum length of the excerpt in the error message about an overlong line, in characters.
+/// If a line is too long, the error message quotes at most this many of its characters.
 const EXCERPT_CHARS: usize = 60;
 
 /// The output of all nodes of a run, across restarts.
@@ -38,8 +38,8 @@ pub(super) struct Outputs {
     unfinished_bytes: usize,
     /// The lines of stderr that the test runner has not yet collected with `take_stderr`.
     pending_stderr: Vec<StderrLine>,
-    /// Limits the size of `pending_stderr`. In virtual time, a node could otherwise write an unlimited amount before
-    /// the runner gets to collect it. The limit is the same as for the state reports of a run (`Quota::STATES`).
+    /// Limits the size of `pending_stderr`. In a simulated run, a node could otherwise write any number of lines before
+    /// the runner next collects them. This quota reuses `Quota::STATES`, the limit for a run's state reports.
     pending_stderr_quota: Quota,
 }
 
@@ -60,8 +60,9 @@ impl NodeOutput {
 }
 
 impl Outputs {
-    /// Creates an empty log file `<log_dir>/<node>.log` for each node. [`file_names`] escapes the node names. If
-    /// `log_dir` is `None`, no files are created, and only the last lines of each log are kept in memory.
+    /// Creates an empty log file `<log_dir>/<node>.log` for each node. [`file_names`] makes the node names safe to use
+    /// as file names. If `log_dir` is `None`, no files are created, and only the last lines of each log are kept in
+    /// memory.
     ///
     /// # Errors
     ///

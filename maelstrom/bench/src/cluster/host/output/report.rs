@@ -8,8 +8,8 @@ use signal_hook::low_level::signal_name;
 use super::NodeOutput;
 use super::traces::TraceDetector;
 
-/// The number of recent stdout lines to show. These lines are printed after the stderr lines, which may contain a stack
-/// trace. Showing more would push that trace off the screen.
+/// The maximum number of stdout lines to show. They are printed after the stderr lines, so a higher limit could push a
+/// stack trace on stderr off the screen.
 const MAX_STDOUT_LINES: usize = 3;
 
 /// Describes a node's exit. `hint` is optional advice for the user. The likely cause goes on the first line, because
@@ -23,8 +23,8 @@ pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<
     report.extend(likely_cause(&log.traces).map(|cause| format!(" {cause}")));
     report.extend(hint.map(|hint| format!("\n{hint}")));
     if log.recent_lines.is_empty() {
-        // `recent_lines` can be empty even if the log is not. It omits the lines in which the node merely reports its
-        // state or repeats a protocol message.
+        // `log` is the node's stderr. It may have content even though `recent_lines` is empty, because `recent_lines`
+        // omits state reports and copies of protocol messages.
         report += if log.is_empty() {
             "\nIt wrote nothing to stderr."
         } else {

@@ -15,8 +15,8 @@ fn new_outputs(node_count: usize) -> (TempDir, Outputs) {
     (directory, outputs)
 }
 
-/// Simulates a node that writes `log` to stderr and exits with status 2. Returns the part of the exit report that
-/// explains the exit.
+/// Simulates a node that writes some messages to stdout, writes `log` to stderr, and exits with status 2. Returns the
+/// part of the exit report that explains the exit.
 fn exit_reason(outputs: &mut Outputs, log: &str) -> String {
     outputs.reset_node(0);
     outputs
@@ -26,6 +26,7 @@ fn exit_reason(outputs: &mut Outputs, log: &str) -> String {
         .push_stderr(0, log.as_bytes(), Duration::ZERO)
         .unwrap();
     outputs.end_stderr(0, Duration::ZERO);
+    // A raw wait status stores the exit code in its second byte.
     let report = outputs.exit_report(0, ExitStatus::from_raw(2 << 8), None);
     let first_line = report.lines().next().unwrap();
     let reason = first_line.strip_prefix("Node n0 exited with status 2 before the test was over.");

@@ -24,13 +24,13 @@ const TRACE_PREFIXES: [&str; 9] = [
 pub(super) struct TraceDetector {
     /// The number of traces, and a one-line summary of the first trace. This is `None` if no trace has been found.
     pub(super) count_and_first_summary: Option<(u64, String)>,
-    /// The first line of the latest trace. If the error message is on a later line, it is appended.
+    /// The first line of the latest trace, followed by the error message if that message is on a later line.
     latest_summary: Option<String>,
     /// Whether the latest trace's error message is still expected on a later line.
     awaits_message: bool,
     /// The most recent line that could be an error message. If a stack frame comes next, this line starts a trace.
-    /// Indented and empty lines do not qualify. Neither do lines in which the node logs its state (`state {…}`) or a
-    /// message that it sent or received.
+    /// Indented and empty lines do not qualify. Neither does a state report (`state {…}`), or a line that merely logs a
+    /// sent or received network message.
     last_unindented_line: String,
     /// Whether the last line belonged to a trace. If so, a stack frame continues that trace instead of starting
     /// another.
@@ -49,8 +49,8 @@ impl TraceDetector {
             is_rust_panic || TRACE_PREFIXES.iter().any(|prefix| line.starts_with(prefix));
         if self.awaits_message && !is_indented && !line.trim().is_empty() {
             self.awaits_message = false;
-            // This line is the latest trace's error message, so append it to that trace's summary. If there has been
-            // only one trace, the first summary describes the same trace and is updated too.
+            // This line is the latest trace's error message, so append it to that trace's summary. If the latest trace
+            // is also the first trace, update `count_and_first_summary` too.
             let first_summary = self
                 .count_and_first_summary
                 .as_mut()

@@ -32,7 +32,7 @@ pub(super) struct Process {
     /// The node's buffered input. The first `written_bytes` bytes have already been written to the pipe.
     input_buffer: Vec<u8>,
     written_bytes: usize,
-    /// Whether the program was started through a shell. That is the fallback for a script without a `#!` line.
+    /// Whether the program was started through a shell. This happens only for a script that has no `#!` line.
     runs_in_shell: bool,
 }
 
@@ -115,7 +115,8 @@ impl Process {
 
     /// Sends SIGKILL to the process and its descendants, without waiting for them to exit.
     pub(super) fn kill(&mut self) {
-        // Look for descendants only while the process is running. After it has exited, its ID may be reused.
+        // Look for descendants only while the process is running. After it has exited, its ID may belong to an
+        // unrelated process.
         let descendants = match self.child.try_wait() {
             Ok(None) => descendants(self.process_group()),
             _ => Vec::new(),
@@ -154,7 +155,8 @@ impl Process {
             self.input_buffer.clear();
             self.written_bytes = 0;
         } else if self.written_bytes > self.backlog_bytes().max(1 << 20) {
-            // Compact only when most of the buffer has been written, to avoid moving a long backlog repeatedly.
+            // Remove the written bytes only once they make up most of the buffer. Each removal shifts the remaining
+            // bytes, which is slow for a long backlog.
             self.input_buffer.drain(..self.written_bytes);
             self.written_bytes = 0;
         }
@@ -169,7 +171,8 @@ impl Process {
         }
     }
 
-    /// Returns a hint to show the user when this process exits. Only a program that ran in a shell has such a hint.
+    /// Returns a hint to show the user when this process exits. Returns `None` unless the program was started through a
+    /// shell.
     pub(super) fn exit_hint(&self) -> Option<&'static str> {
         self.runs_in_shell.then_some(SHELL_HINT)
     }
@@ -204,7 +207,7 @@ pub(super) enum Chunk<'a> {
     Eof,
 }
 
-/// Reads from a pipe. At the end of the stream, closes the pipe and sets `pipe` to `None`.
+/// Reads one chunk from `pipe`. At the end of the stream, closes the pipe by setting it to `None`.
 fn read_chunk<'a>(pipe: &mut Option<impl Read>, buffer: &'a mut [u8]) -> Chunk<'a> {
     let Some(reader) = pipe else {
         return Chunk::Empty;

@@ -8,8 +8,8 @@ use anyhow::{Context, Result, bail};
 /// The maximum number of bytes read from a script's first line. The kernel's own limit for a `#!` line is lower.
 const MAX_FIRST_LINE_BYTES: u64 = 4096;
 
-/// The extensions of source files in compiled languages. For such a file, the error message advises the user to build
-/// it. For other non-executable files, the advice is to run `chmod`.
+/// The extensions of source files in compiled languages. If the user tries to run such a file, Eddy suggests building
+/// it first. For any other non-executable file, Eddy suggests `chmod`.
 const SOURCE_EXTENSIONS: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp", "cs", "zig"];
 
 /// If a script has no `#!` line, this shell runs it. `execvp` has the same fallback.
@@ -26,8 +26,8 @@ const DATA_DIR_VAR: &str = "EDDY_DATA_DIR";
 /// The environment variable that asks a node to report its state; see [`NodeState`](crate::trace::NodeState).
 const STATE_VAR: &str = "EDDY_STATE";
 
-/// The environment variable that allows a node to report only the changes to its state. It is always set, because users
-/// may turn on state reports themselves by setting [`STATE_VAR`].
+/// The environment variable that allows a node to report only the changes to its state. Eddy sets this variable even
+/// when it does not ask for state reports, because the user may set [`STATE_VAR`] by hand.
 const STATE_CHANGES_VAR: &str = "EDDY_STATE_CHANGES";
 
 /// The program that runs as a node, with its arguments.
@@ -86,7 +86,7 @@ impl Command {
         Ok(Command { program, arguments })
     }
 
-    /// Explains why an existing program could not be started.
+    /// Explains why the program could not be started. The program's file is known to exist.
     pub(in crate::cluster::host) fn explain_spawn_error(
         &self,
         error: std::io::Error,

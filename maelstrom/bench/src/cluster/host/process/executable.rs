@@ -10,8 +10,9 @@ use std::process::{Command, Stdio};
 #[derive(Debug, PartialEq, Eq)]
 struct Target {
     os: &'static str,
-    /// The architecture, or `None` for Windows and macOS binaries. Their architecture does not matter: macOS translates
-    /// code that was built for another architecture, and other systems already reject the file format.
+    /// The architecture, or `None` for Windows and macOS binaries. The architecture of those binaries does not matter.
+    /// On macOS, code for another architecture is translated. On other systems, the file format alone is enough to
+    /// reject the binary.
     arch: Option<&'static str>,
 }
 
@@ -39,8 +40,8 @@ pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
     ))
 }
 
-/// Returns this machine's architecture, using the name that Go and Docker give it. The result is the hardware's
-/// architecture even if this test harness runs under emulation.
+/// Returns the name that Go and Docker use for this machine's architecture. The result is the hardware's architecture
+/// even if this test harness runs under emulation.
 pub(in crate::cluster::host) fn go_arch() -> &'static str {
     match native_arch().unwrap_or(ARCH) {
         "x86_64" => "amd64",
@@ -102,8 +103,8 @@ fn parse_target(header: &[u8]) -> Option<Target> {
     Some(Target { os, arch })
 }
 
-/// Returns whether Linux can run a binary for another platform through QEMU, Rosetta or WSL. The kernel's list of
-/// supported binary formats is hidden inside containers, so the only way to find out is to start the program.
+/// Returns whether Linux can run `program` through QEMU, Rosetta or WSL. A process in a container cannot see which
+/// binary formats the kernel supports, so the only way to find out is to start the program.
 fn can_run_under_emulation(program: &Path) -> bool {
     if OS != "linux" {
         return false;

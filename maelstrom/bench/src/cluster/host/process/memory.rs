@@ -1,17 +1,17 @@
 //! Checks that the test harness stays well below its memory limit (`ulimit -v`).
 //!
-//! The harness keeps a run's whole history in memory. The history has no fixed size limit, because the available memory
-//! varies between machines. If an allocation failed, the harness would abort without a report. This check stops the run
-//! before that can happen.
+//! The harness keeps a run's whole history in memory. If an allocation failed, the harness would abort without a
+//! report, so this module stops the run before that can happen. A fixed limit on the history's size would not work,
+//! because the available memory varies between machines.
 
 use anyhow::{Result, bail};
 use rustix::process::{Resource, getrlimit};
 
-/// A run may use only a quarter of the memory limit. The rest is needed to check the history and to render the reports,
-/// and for address space that the allocator reserves but does not use.
+/// A run may use only a quarter of the memory limit. The harness needs more memory after the run, to check the history
+/// and render the reports. The allocator also reserves address space that it does not use.
 const ADDRESS_SPACE_DIVISOR: u64 = 4;
 
-/// Returns an error if the resident memory of this process exceeds the run's share of the limit. Always succeeds if
+/// Returns an error if the resident memory of this process exceeds a quarter of the memory limit. Always succeeds if
 /// there is no limit, or if the system has no `/proc`.
 pub(super) fn check_usage() -> Result<()> {
     if let Some(limit) = getrlimit(Resource::As).current

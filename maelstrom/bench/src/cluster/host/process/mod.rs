@@ -39,11 +39,11 @@ pub use waker::Waker;
 /// The interval between checks for exited processes.
 const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The maximum number of events that `wait` returns between two flushes of the nodes' input.
+/// The maximum number of events that `wait` returns before it flushes the nodes' buffered input again.
 const EVENTS_PER_FLUSH: usize = 256;
 
-/// The size of a *chunk*, which is the number of bytes that are read from a pipe at a time. Each call to `poll` reads
-/// only one chunk per pipe, so that a node that writes endlessly does not starve the other nodes.
+/// The maximum size of a *chunk*, the data that one read takes from a pipe. Each call to `poll` reads only one chunk
+/// per pipe, so that a node that writes endlessly does not starve the other nodes.
 const CHUNK_BYTES: usize = 1 << 16;
 
 /// The maximum number of chunks to read from each pipe after a node has exited. The limit is needed because a child
@@ -57,7 +57,7 @@ const REAP_TIMEOUT: Duration = Duration::from_secs(5);
 /// node is spawned.
 const FDS_PER_NODE: u64 = 6;
 
-/// The number of file descriptors that this process needs for everything else.
+/// The number of file descriptors that this process needs for itself, regardless of the node count.
 const RESERVED_FDS: u64 = 128;
 
 /// Runs one process for each node.
@@ -87,7 +87,7 @@ pub struct ProcessHost {
     wake_receiver: Option<WakeReceiver>,
     /// The script that kills leftover node processes after the run, or `None` if it could not be started.
     reaper: Option<Reaper>,
-    /// Whether nodes are asked to report their internal state.
+    /// Whether the host asks the nodes to report their internal state.
     requests_state_reports: bool,
     /// When this flag is set, the run ends as if it were interrupted.
     is_canceled: Arc<AtomicBool>,
@@ -105,7 +105,8 @@ impl ProcessHost {
     ///
     /// # Errors
     ///
-    /// Returns an error if the files cannot be created or the signal handlers cannot be installed.
+    /// Returns an error if the log files or data directories cannot be created, or if the signal handlers cannot be
+    /// installed.
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     pub fn new(command: Command, names: &[String], log_dir: &Path) -> Result<ProcessHost> {
         let display_path = |path: &Path| path.display().to_string();
@@ -340,7 +341,7 @@ impl ProcessHost {
         });
     }
 
-    /// Removes a process from `killed_processes` once it has exited.
+    /// Reaps each process in `killed_processes` that has exited, and removes it from the list.
     fn reap_killed_processes(&mut self) {
         let reaper = &mut self.reaper;
         self.killed_processes.retain_mut(|process| {
@@ -367,9 +368,9 @@ impl Host for ProcessHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        // Starting thousands of nodes takes a while, so check for an interrupt (such as Ctrl-C) before each start. Skip
-        // the check if the host has a waker. Only an interactive cluster has a waker, and such a cluster handles
-        // interrupts only in `wait`.
+        // Starting thousands of nodes takes a while, so check for an interrupt (such as Ctrl-C) before each start. The
+        // exception is an interactive cluster, which leaves all interrupts to `wait`. A cluster is interactive if it
+        // has a `wake_receiver`.
         if self.interrupts.arrived() && self.wake_receiver.is_none() {
             return Err(Interrupted.into());
         }

@@ -1,8 +1,9 @@
 //! Kills the nodes and every process that they started, no matter how the test harness exits.
 //!
-//! Each node runs in its own process group. If the harness gets a SIGKILL (from the OOM killer, for example), the nodes
-//! therefore keep running. To stop them, the harness starts a small shell script and sends it the ID of each process
-//! group through a pipe. The pipe closes when the harness exits, and the script then kills the remaining groups.
+//! If the harness gets a SIGKILL (from the OOM killer, for example), it has no chance to stop the nodes. The signal
+//! does not reach the nodes either, because each node runs in its own process group. The harness therefore starts a
+//! small shell script in advance, and sends it the ID of each process group through a pipe. The pipe closes when the
+//! harness exits, and the script then kills the remaining groups.
 //!
 //! A node's child process can leave the node's group by calling `setsid`. A daemon even leaves the node's process tree.
 //! Such processes keep their environment variables, so the script also kills every process whose [`RUN_ID_VAR`]
@@ -20,7 +21,8 @@ use crate::seed::Seed;
 pub(super) const RUN_ID_VAR: &str = "EDDY_RUN_ID";
 
 /// The cleanup script. Its arguments are the name and the value of the environment variable that marks the run's
-/// processes. Each input line is `+ GROUP` or `- GROUP`, and adds a process group to a list or removes it.
+/// processes. The script keeps a *kill list* of process groups. The input line `+ GROUP` adds a group to the list, and
+/// `- GROUP` removes a group.
 ///
 /// At the end of its input, the script kills the listed groups. It then searches for marked processes and kills them
 /// too. On Linux, the search skips processes that are older than the script. The search is repeated, because a process

@@ -1,12 +1,12 @@
 //! Handles Ctrl-C (SIGINT) and SIGTERM.
 //!
-//! While an [`Interrupts`] guard exists, the first signal is a *shutdown request*: the run stops gracefully, and its
-//! history is checked and saved. Further signals within [`DEBOUNCE_WINDOW`] count as part of the same request. Such
-//! bursts are common. The `timeout` command sends one signal to a program and another to its process group, and users
-//! often press Ctrl-C repeatedly.
+//! While an [`Interrupts`] guard exists, the first signal is a *shutdown request*: the test run stops gracefully, and
+//! its history is checked and saved. Further signals within [`DEBOUNCE_WINDOW`] count as part of the same request. Such
+//! bursts are common. For example, users often press Ctrl-C repeatedly, and the `timeout` command signals both a
+//! program and its process group.
 //!
-//! A signal after that window is a second shutdown request. The user evidently does not want to wait for the check, so
-//! this process terminates. If no guard exists, every signal terminates the process.
+//! A signal after that window is a second shutdown request. The user evidently does not want to wait for the checker,
+//! so this process terminates. If no guard exists, every signal terminates the process.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -18,7 +18,7 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::{flag, low_level};
 
-/// The period after the first signal of a shutdown request during which further signals are ignored.
+/// Once a shutdown request begins, further signals are ignored for this long.
 const DEBOUNCE_WINDOW: Duration = Duration::from_secs(1);
 
 /// The state of the signal handlers. It is global because the handlers must stay installed until the process exits.
@@ -36,8 +36,8 @@ struct State {
     guard_count: usize,
     /// When the latest shutdown request began, or `None` if there has been no request.
     requested_at: Option<Instant>,
-    /// Whether the latest shutdown request has been handled. If so, the next request counts as a first request again,
-    /// and does not terminate the process.
+    /// Whether `mark_handled` was called for the latest shutdown request. If so, the next request counts as a first
+    /// request again, and does not terminate the process.
     is_handled: bool,
     exit_hook: Option<ExitHook>,
 }
@@ -90,8 +90,8 @@ impl Interrupts {
         work()
     }
 
-    /// Marks the pending shutdown request as handled. Call this if the process keeps running after the request. The
-    /// next request then counts as a first request again.
+    /// Marks the pending shutdown request as handled. Call this method if the process has acted on the request but
+    /// keeps running. The next request then counts as a first request again.
     pub fn mark_handled(&self) {
         let mut state = self.0.state();
         state.is_handled = true;

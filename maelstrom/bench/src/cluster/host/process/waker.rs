@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags};
 
-/// A handle with which another thread can interrupt the host's wait. All clones of a handle wake the same host.
+/// A handle that lets another thread wake the host. All clones of a handle wake the same host.
 #[derive(Clone, Debug)]
 pub struct Waker(Arc<PipeWriter>);
 

@@ -34,10 +34,10 @@ impl Gate {
     }
 }
 
-/// Detects a node that spins, that is, keeps waking up without letting virtual time advance.
+/// Detects a node that spins.
 #[derive(Default)]
 pub(super) struct SpinDetector {
-    /// The sequence number of the current instant, which is the number of times that the clock has advanced.
+    /// The sequence number of the current instant. It increases by one each time virtual time advances.
     current_instant: Cell<u64>,
     spinning_node: Cell<Option<usize>>,
 }

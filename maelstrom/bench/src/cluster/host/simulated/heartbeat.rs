@@ -7,7 +7,7 @@
 //! hang.
 //!
 //! The watchdog measures time by counting its periodic checks instead of reading a clock. If the whole process is
-//! suspended, the checks pause too, so a node does not appear stuck afterward.
+//! suspended, the checks pause too. A long suspension is therefore not mistaken for a stuck node.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};

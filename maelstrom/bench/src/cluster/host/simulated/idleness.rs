@@ -6,9 +6,9 @@ use std::task::Waker;
 
 /// Wakes a waiting task as soon as all tasks are idle, before simulated time advances.
 ///
-/// When all tasks are idle, Tokio parks its thread and advances the paused clock. Just before parking, Tokio runs a
-/// hook, which calls `record_idle`. If the hook wakes a task, the clock does not advance. Tokio does not document that
-/// the hook runs before the clock advances, so one of the simulated host's tests verifies that order.
+/// When all tasks are idle, Tokio parks its thread and advances the simulated clock. Just before parking, Tokio runs a
+/// hook, which calls `record_idle`. If the hook wakes a task, the clock does not advance. Tokio does not document this
+/// behavior, so a test of the simulated host verifies it.
 #[derive(Default)]
 pub(super) struct IdleDetector {
     was_idle: AtomicBool,
@@ -16,8 +16,8 @@ pub(super) struct IdleDetector {
 }
 
 impl IdleDetector {
-    /// Resets the detector and registers `waker`, which will be woken when all tasks are next idle. Passing `None`
-    /// turns detection off.
+    /// Resets the detector and registers `waker`, which will be woken the next time that all tasks are idle. Passing
+    /// `None` turns detection off.
     pub(super) fn arm(&self, waker: Option<Waker>) {
         self.was_idle.store(false, Ordering::Relaxed);
         *self.waker() = waker;

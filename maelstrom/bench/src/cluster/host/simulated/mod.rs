@@ -45,9 +45,9 @@ const EPOCH: Duration = Duration::from_secs(1_704_067_200);
 /// The maximum number of lines that one node may write at one instant of virtual time.
 const MAX_LINES_PER_INSTANT: u64 = 100_000;
 
-/// The maximum number of input bytes that the host queues before it lets the nodes read them. At the start of a run,
-/// the requests that initialize the nodes are all due at the same instant. In a large cluster, queuing them all would
-/// take more memory than the rest of the run.
+/// The maximum number of input bytes that the host queues before it lets the nodes read them. The limit matters at the
+/// start of a run, when all nodes receive their setup requests at the same instant. In a large cluster, queuing all of
+/// these requests would use more memory than any later part of the run.
 const MAX_UNREAD_BYTES: usize = 1 << 20;
 
 /// The deadline to use when nothing is due. It is later than the end of any run.
@@ -56,6 +56,9 @@ const FAR_FUTURE: Duration = Duration::from_secs(365 * 86_400);
 type Task = Pin<Box<dyn Future<Output = Result<()>>>>;
 
 /// Creates nodes. The host calls the factory each time it starts or restarts a node.
+///
+/// Each node gets a `Link`, which carries its messages, and `Seams`, which supplies its wall clock, random seed and
+/// log.
 #[derive(Clone)]
 pub struct NodeFactory(Rc<dyn Fn(Link, Seams) -> Task>);
 
@@ -73,14 +76,14 @@ impl NodeFactory {
 
 /// Runs nodes inside this process, in virtual time.
 pub struct SimulatedHost {
-    /// The nodes' tasks. Each node also has a nested `LocalSet`, so the tasks that a node spawns pause and end together
-    /// with the node. With a `LocalRuntime`, those tasks would run independently of the node.
+    /// The nodes' tasks. Each node also has its own nested `LocalSet`. Pausing or killing a node therefore also stops
+    /// any tasks that it has spawned. If the host used a `LocalRuntime` instead, those tasks would keep running.
     tasks: LocalSet,
     runtime: Runtime,
     idle_detector: Arc<IdleDetector>,
-    /// Detects a node that *spins*: it keeps waking up without letting virtual time advance.
+    /// Detects *spinning* nodes, which keep waking up without letting virtual time advance.
     spin_detector: Rc<SpinDetector>,
-    /// Lets a watchdog thread detect a node that never yields.
+    /// Reports progress to a watchdog thread, which detects a node that never yields.
     heartbeat: Arc<Heartbeat>,
     /// The index of the first node that panicked, and a description of the panic.
     panic: Rc<OnceCell<(usize, String)>>,
@@ -104,7 +107,8 @@ pub struct SimulatedHost {
     unread_bytes: usize,
     /// Whether to print the nodes' log lines.
     verbose: bool,
-    /// The lines logged since the clock last advanced. Their timestamps still come from tokio's clock.
+    /// The lines logged since the clock last advanced. Their timestamps come from tokio's clock, and have not been
+    /// corrected yet.
     pending_log_lines: Rc<RefCell<Vec<StderrLine>>>,
     /// Earlier log lines, whose timestamps have been corrected to the exact time.
     log_lines: Vec<StderrLine>,
@@ -181,13 +185,14 @@ impl SimulatedHost {
             }));
     }
 
-    /// Runs a future alongside the nodes, in the same virtual time. An example is a script that injects faults.
+    /// Runs the future `script` alongside the nodes, in the same virtual time. For example, the script may inject
+    /// faults.
     pub fn spawn(&self, script: impl Future<Output = ()> + 'static) {
         self.tasks.spawn_local(script);
     }
 
-    /// Runs the tasks until all are idle, and then returns `None`. If `stop_at_output` is set, returns early with the
-    /// first output of any node.
+    /// Runs the tasks until all are idle, and then returns `None`. If `stop_at_output` is set and a node produces
+    /// output, returns that output immediately instead.
     fn run_tasks(&mut self, stop_at_output: bool) -> Result<Option<Output>> {
         self.unread_bytes = 0;
         self.idle_detector.arm(None);
@@ -332,7 +337,7 @@ impl Host for SimulatedHost {
         let (origin, offset) = (self.origin, self.clock_offsets_ms[node].clone());
         let (name, verbose) = (self.names[node].clone(), self.verbose);
         let pending_log_lines = self.pending_log_lines.clone();
-        // The *seams* are the dependencies that the simulation replaces: the node's wall clock, random seed and log.
+        // Give the node a simulated wall clock, a random seed and a log.
         let seams = Seams {
             wall_clock: Rc::new(move || {
                 let (true_time, offset_ms) = (EPOCH + origin.elapsed(), offset.get());
@@ -358,7 +363,7 @@ impl Host for SimulatedHost {
             }),
         };
         let node_future = (self.factory.0)(link, seams);
-        // Give each node its own task set, so that the node's spawned tasks pause and end together with the node.
+        // Give each node its own `LocalSet`, so that pausing or killing the node also stops its spawned tasks.
         let node_future = async move { LocalSet::new().run_until(node_future).await };
         let gate = Rc::new(Gate::default());
         let gated_future = GatedFuture {
@@ -393,16 +398,16 @@ impl Host for SimulatedHost {
         // Sending fails only if the node has just exited, so ignore the result.
         let _ = running_node.input_sender.send(line);
         if self.unread_bytes > MAX_UNREAD_BYTES {
-            // This call fails only if a node spins. Ignore the result, because the host detects the spinning node again
-            // before time advances.
+            // Let the nodes read their input. This call fails only if a node spins. That error can be ignored here,
+            // because the host detects the spinning node again before time advances.
             let _ = self.run_tasks(false);
         }
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
         let event = self.next_event(until);
-        // The runtime survives a panic in a node's handler or task. Fail the test anyway, because the panic may come
-        // from a failed assertion.
+        // A panic in a node's handler or task does not stop the runtime. The test must still fail, because the panic
+        // may come from a failed assertion.
         match self.panic.get() {
             Some((node, panic)) => bail!("node {} {panic}", self.names[*node]),
             None => event,

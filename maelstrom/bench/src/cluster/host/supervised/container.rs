@@ -11,8 +11,8 @@ pub(super) fn instructions() -> String {
     instructions_for(go_arch(), env!("CARGO_PKG_REPOSITORY"), repo_dir)
 }
 
-/// Returns the instructions for the architecture `arch`, in Go's notation (such as `amd64`). `arch` must be the
-/// machine's native architecture. A container for any other architecture would be emulated, and would have no ptrace.
+/// Returns the instructions for one architecture. `arch` is Go's name for the machine's native architecture, such as
+/// `amd64`. A container for another architecture would be emulated, so it would lack ptrace, which simulation needs.
 ///
 /// The image is built from the local checkout `repo_dir` if there is one, and otherwise from `repo_url`.
 fn instructions_for(arch: &str, repo_url: &str, repo_dir: Option<&Path>) -> String {
@@ -30,9 +30,9 @@ fn instructions_for(arch: &str, repo_url: &str, repo_dir: Option<&Path>) -> Stri
             ("", format!("-f Containerfile '{repo_url}.git#v{version}'"))
         }
     };
-    // Disable seccomp, because Docker's default profile does not let a process turn off address space randomization.
-    // Mount the working directory at the same path, and run as the same user. The reports and replay commands that Eddy
-    // writes then work outside the container too.
+    // Eddy must turn off address space randomization. Docker's default seccomp profile forbids that, so the alias
+    // disables seccomp. The container has the same user and working directory as the host, so Eddy's reports and replay
+    // commands also work on the host.
     format!(
         "Simulation needs Linux with ptrace, which a container provides. Build Eddy's image once{location_hint}:\n  \
          docker build --platform linux/{arch} -t eddy {build_args}\n\

@@ -14,16 +14,16 @@ use super::CannotSimulate;
 use crate::host::process::node_command;
 use crate::host::{Command, scratch_directory};
 
-/// The path at which nodes see the run's data directories. The path is fixed, because a program's behavior can depend
-/// on the hash of a path.
+/// The path at which nodes see the run's data directories. The path is the same in every run, because a program that
+/// hashes a path could otherwise behave differently in a replay.
 const DATA_MOUNT_POINT: &str = "/eddy-data";
 
-/// The path at which nodes see the run's temporary directory. It is fixed for the same reason.
+/// The path at which nodes see the run's temporary directory. Like `DATA_MOUNT_POINT`, it is the same in every run.
 const TEMP_MOUNT_POINT: &str = "/eddy-tmp";
 
-/// The name prefixes of session variables. A *session variable* is an environment variable that describes the user's
-/// shell or terminal, or how Eddy was started. Such variables can differ between a run and its replay, and nodes do not
-/// need them, so they are removed from a node's environment.
+/// An environment variable is a *session variable* if its name starts with one of these prefixes. Session variables
+/// describe the user's shell, the terminal, or the way Eddy was started. They can differ between a run and its replay,
+/// so they are removed from a node's environment. Nodes do not need them.
 #[rustfmt::skip]
 const SESSION_PREFIXES: &[&str] = &[
     "SSH_", "TERM_", "TMUX", "ITERM_", "KITTY_", "VSCODE_", "XDG_SESSION_", "MAKEFLAGS", "MAKELEVEL", "MFLAGS",
@@ -44,8 +44,8 @@ pub(super) struct Sandbox {
 }
 
 impl Sandbox {
-    /// Creates a sandbox with one data directory per node, named after the entries of `directory_names`. The
-    /// directories are created in `data_dir`, or in a temporary directory if `data_dir` is `None`.
+    /// Creates a sandbox with one data directory per node. `directory_names` lists the names of these directories. They
+    /// are created in `data_dir`, or in a temporary directory if `data_dir` is `None`.
     pub(super) fn new(data_dir: Option<&Path>, directory_names: &[String]) -> Result<Sandbox> {
         let scratch = scratch_directory()?;
         let temp_dir = scratch.path().join("tmp");
@@ -119,8 +119,9 @@ fn is_session_variable(name: &str) -> bool {
 fn pad_environment(variables: &mut BTreeMap<OsString, OsString>) {
     const PADDING: &str = "EDDY_PADDING";
     variables.insert(PADDING.into(), OsString::new());
-    // Each variable takes a string and an 8-byte pointer. The kernel aligns the strings and the pointer array to 16
-    // bytes separately, so an odd number of variables could shift the stack. Keep the number even.
+    // The kernel stores each variable as a string and an 8-byte pointer to that string. It aligns the array of pointers
+    // to 16 bytes, separately from the strings. An odd number of pointers could therefore shift the stack, so keep the
+    // number of variables even.
     if variables.len() % 2 == 1 {
         variables.insert("EDDY_PADDING_2".into(), OsString::new());
     }

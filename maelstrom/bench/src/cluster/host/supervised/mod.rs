@@ -32,8 +32,8 @@ use warm_up::warm_up;
 pub use refusal::{CannotSimulate, TooManyMessages};
 
 /// The maximum number of lines that a node may write to stdout in one virtual second. Computation takes no virtual
-/// time, so without this limit a node could flood the network forever. The official tests of the challenges all stay
-/// below 5% of the limit.
+/// time, so without this limit a node could flood the network forever. In the official Gossip Glomers tests, nodes stay
+/// below 5% of this limit.
 const MAX_LINES_PER_SECOND: u64 = 100_000;
 
 /// Runs one process for each node, in virtual time. The thread that creates this host is pinned to one core until the
@@ -44,8 +44,8 @@ pub struct SupervisedHost {
     now: Duration,
     nodes: Vec<Node>,
     events: VecDeque<Event>,
-    /// The node that was receiving a message when the total unread input of all nodes exceeded [`BACKLOG_BYTES`]. If
-    /// this is set, the next call to `wait` aborts the run.
+    /// This is set when a message pushes the total unread input of all nodes over [`BACKLOG_BYTES`]. It holds the index
+    /// of the message's receiver. The next call to `wait` then aborts the run.
     overloaded_node: Option<usize>,
     /// The total number of lines that the nodes have written to stdout.
     message_count: u64,
@@ -84,12 +84,13 @@ impl SupervisedHost {
         eddy_supervisor::probe().map_err(|error| CannotSimulate::for_machine(&error))
     }
 
-    /// Creates a host for the nodes with the given names. The log files and data directories get the paths that
-    /// [`ProcessHost::new`](super::ProcessHost::new) describes. If `log_dir` is `None`, there are no log files, and the
-    /// data directories are temporary.
+    /// Creates a host for the nodes with the given names. See [`ProcessHost::new`](super::ProcessHost::new) for the
+    /// paths of the log files and data directories. If `log_dir` is `None`, there are no log files, and the data
+    /// directories are temporary.
     ///
-    /// The first call for each `command` also starts the program without sending it any messages. This warm-up lets the
-    /// program fill its caches, such as a build cache, so that the first run does not differ from its replays.
+    /// The first time that this function sees a given `command`, it also runs the program once without sending it any
+    /// messages. This warm-up lets the program fill its caches, such as a build cache, so that the first run does not
+    /// differ from its replays.
     ///
     /// # Errors
     ///
@@ -116,8 +117,8 @@ impl SupervisedHost {
             current_second: 0,
             lines_in_second: 0,
         };
-        // Several runs may execute in parallel, up to one per core. Raise the limit on open files for that many
-        // clusters.
+        // Several runs may execute in parallel, up to one per core. Raise the limit on open files so that it suffices
+        // for the nodes of all those runs.
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(names.len() * cores);
         Ok(SupervisedHost {
@@ -218,7 +219,7 @@ fn exit_hint(command: &Command, guest: &Guest) -> Option<String> {
 }
 
 impl Node {
-    /// Adds the number of `lines` to the node's count for the current second. Returns an error if the count exceeds
+    /// Adds `lines.len()` to the node's line count for the current second. Returns an error if the count exceeds
     /// `MAX_LINES_PER_SECOND`.
     fn count_lines(&mut self, lines: &[String], now: Duration) -> Result<()> {
         if now.as_secs() != self.current_second {
@@ -228,8 +229,8 @@ impl Node {
         if self.lines_in_second <= MAX_LINES_PER_SECOND {
             return Ok(());
         }
-        // A flood of valid messages is reported as a limitation of the simulator. A flood of other lines is reported as
-        // a bug in the node, because the node would fail in real time too.
+        // If the lines are not valid messages, report a bug in the node, because the node would fail in real time too.
+        // Otherwise, report that the node cannot be simulated.
         if let Some(line) = lines.first()
             && let Err(parse_error) = parse_line(line)
         {
@@ -282,8 +283,9 @@ impl Host for SupervisedHost {
             return;
         };
         process.write_line(&line, self.now);
-        // The limit applies to the total unread input of all nodes, but summing over all nodes is expensive. The total
-        // can exceed the limit only if some node has more than `limit / node count`, so check that for this node first.
+        // The limit applies to the total unread input of all nodes, but summing over all nodes is expensive. If the
+        // total exceeds the limit, some node must have more than `limit / node count`. So compute the sum only if this
+        // node has that much.
         if BACKLOG_BYTES.is_exceeded_by(process.unread_bytes() * self.nodes.len()) {
             let processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
             if BACKLOG_BYTES.is_exceeded_by(processes.map(Process::unread_bytes).sum()) {

@@ -1,4 +1,5 @@
-//! A node process that runs in virtual time. The supervisor controls the clock of the process and decides when it runs.
+//! A node process that runs in virtual time. A *supervisor* controls the process's clock, and decides when the process
+//! may run.
 
 use std::time::Duration;
 
@@ -10,9 +11,10 @@ use crate::seed::Seed;
 /// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It approximates
 /// the pipe and scheduler delays of a real run.
 ///
-/// Without this delay, an operation on a network with zero latency would take no time at all. No two operations would
-/// ever overlap, and virtual time would never advance while two nodes keep answering each other. A much larger delay
-/// would distort latency metrics, such as the time that a broadcast takes to reach all nodes.
+/// Without this delay, a client operation would take no time at all on a zero-latency network. No two operations would
+/// ever overlap. Also, two nodes that keep answering each other would stop virtual time from advancing.
+///
+/// A much larger delay would distort latency metrics, such as the time that a broadcast takes to reach all nodes.
 const MAX_WAKE_DELAY_US: u64 = 400;
 
 /// The longest delay before a node starts, in nanoseconds. The delay mimics real processes, which start a few
@@ -56,9 +58,9 @@ impl Process {
     pub(super) fn write_line(&mut self, line: &[u8], now: Duration) {
         self.pending_input.extend_from_slice(line);
         self.pending_input.push(b'\n');
-        // Compute the delay from a hash of the current time, not with a random number generator. Removing one message
-        // from a run then leaves the delays of later messages unchanged. This helps the shrinker, which minimizes a
-        // failing run by removing parts of it.
+        // Derive the delivery delay from a hash of the current time, instead of using a random number generator.
+        // Removing one message from a run then leaves the delays of later messages unchanged. This helps the shrinker,
+        // which minimizes a failing run by removing parts of it.
         self.input_due.get_or_insert_with(|| {
             let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
             now + Duration::from_micros(1 + hash % MAX_WAKE_DELAY_US)

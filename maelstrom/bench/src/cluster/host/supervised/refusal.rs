@@ -1,4 +1,4 @@
-//! Errors that explain why a program cannot run in virtual time, and what the user can do instead.
+//! Errors that prevent or abort a simulation, which runs a program in virtual time.
 
 use std::fmt;
 use std::time::Duration;

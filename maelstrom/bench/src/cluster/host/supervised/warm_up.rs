@@ -14,13 +14,13 @@ use anyhow::Result;
 use super::environment::{Sandbox, command_with_caching};
 use crate::host::{Command, Interrupted, Interrupts};
 
-/// How long to wait, in virtual time, for a program to read from stdin. This equals the timeout for a node's `init`
-/// request.
+/// How long a program may take to start, in virtual time. A program has started once it reads from stdin. This timeout
+/// equals the timeout for a node's `init` request.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The maximum number of times that a warm-up starts a program. The warm-up restarts the program until it creates no
-/// more files, because `uv run` needs two runs to fill its cache. Without this limit, a program that creates a file
-/// every time would be restarted forever.
+/// The maximum number of times that a warm-up starts a program. One start is not always enough: `uv run` needs two to
+/// fill its cache. The warm-up therefore repeats until the program creates no more files. Without a maximum, a program
+/// that creates a file every time would be restarted forever.
 const MAX_STARTS: usize = 3;
 
 /// The path and arguments of each program that this process has already warmed up.
@@ -57,6 +57,7 @@ fn run_once_and_detect_new_files(
 ) -> Result<bool> {
     let sandbox = Sandbox::new(None, &[data_dir_name.to_owned()])?;
     let node_command = command_with_caching(command, data_dir_name);
+    // The *guest* is the program as it runs under the supervisor, which controls its clock.
     let Ok(mut guest) = sandbox.supervisor.start(node_command, 0, Duration::ZERO) else {
         return Ok(false);
     };

@@ -3,14 +3,14 @@
 //! 0 is the **setup round**. It injects no faults, and waits until the cluster acknowledges a write.
 //!
 //! Nodes that are not isolated are **connected**. The **failover time** is the time that the connected nodes take to
-//! replace an isolated leader. A **move** is one step of a round. **Shrinking** minimizes a failing run by removing
-//! moves.
+//! replace an isolated leader. A **move** is one action in a round. **Shrinking** minimizes a failing run by removing
+//! moves. Each round has an **end condition**, such as an acknowledged write or the election of a new leader.
 //!
 //! The adversary sends its own client requests. A **burst** is a quick series of requests to the victim. A **probe** is
 //! one write and up to two reads, all sent to a connected node.
 //!
-//! The adversary also delays messages between nodes. During a **stall**, the network holds back all of these messages.
-//! A **late message** is a message that was dropped earlier and is then delivered after all.
+//! The adversary also delays messages between nodes. During a **stall**, the network holds back every such message. A
+//! **late message** is a dropped message that the adversary saves and delivers later.
 
 mod clients;
 mod network;
@@ -42,8 +42,8 @@ const MIN_FAILOVER_TIME: Duration = Duration::from_millis(100);
 /// because election timeouts of 2 to 4 seconds are common, and a split vote makes an election take twice as long.
 const INITIAL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The timeout of the rounds that do not use `INITIAL_TIMEOUT`, as a multiple of the failover time. A round times out
-/// if its end condition, such as an acknowledged write, is not met in time.
+/// A round times out if its end condition is not met within this multiple of the failover time. The first rounds use
+/// `INITIAL_TIMEOUT` instead.
 const ROUND_TIMEOUT_FACTOR: f64 = 3.0;
 
 /// A client request that the adversary wants the test runner to send.
@@ -60,20 +60,21 @@ pub(crate) struct Request {
     pub cause: MoveId,
 }
 
-/// A scheduled task of the attack. Rounds and nodes are identified by their numbers.
+/// A scheduled task of the attack. A `usize` field is a node's index.
 #[derive(Clone, Copy, Debug)]
 enum Task {
     StartAttack,
-    /// Starts a stall. The fields are the round and the stall's maximum length, as a multiple of the failover time.
+    /// Starts a stall. The first field is the round number. The second is the stall's maximum length, as a multiple of
+    /// the failover time.
     StartStall(u64, f64),
-    /// Ends the given round's stall.
+    /// Ends the stall of the round with this number.
     EndStall(u64),
-    /// Times out the given round if its end condition has not been met.
+    /// Times out the round with this number if its end condition has not been met.
     TimeOut(u64),
-    /// Ends the given round.
+    /// Ends the round with this number.
     EndRound(u64),
-    /// Sends a probe. The field is the value of the generation counter in `ProbeState` when this task was scheduled.
-    /// Incrementing that counter cancels the task.
+    /// Sends a probe. The field is a copy of `ProbeState::generation`. The task is ignored if that counter has changed
+    /// since the task was scheduled.
     Probe(u64),
     Send(Request),
     /// Handles the start of an election by the given node.
@@ -81,6 +82,7 @@ enum Task {
     /// Handles a takeover, in which a node becomes the leader. The fields are the node and the ID of the first message
     /// that it sent as leader.
     TakeoverSeen(usize, u64),
+    /// Handles the acknowledgement of a write request.
     Acknowledged(Request),
     /// Kills the given node and restarts it immediately.
     Crash(usize),
@@ -90,7 +92,8 @@ enum Task {
 pub(crate) struct Attack {
     /// The seed for sampling the plan of each round.
     seed: Seed,
-    /// The seed for choosing targets and delays. Shrinking can vary this seed without changing the plans of the rounds.
+    /// The seed for choosing targets and delays. It is separate from `seed`, so that shrinking can vary these choices
+    /// without changing any round's plan.
     choice_seed: Seed,
     rng: ChaCha8Rng,
     probabilities: Probabilities,
@@ -105,14 +108,14 @@ pub(crate) struct Attack {
     failover_time: Option<Duration>,
     round: Round,
     round_start: Duration,
-    /// Whether the round is still waiting for its end condition, such as an acknowledged write or a takeover.
+    /// Whether the round is still waiting for its end condition.
     awaits_end_condition: bool,
     stall: stall::StallState,
     /// The number of messages that connected nodes have sent in this round.
     sent_count: u64,
     /// The isolated nodes, starting with the victim.
     isolated_nodes: Vec<usize>,
-    /// The connected node that made the most recent broadcast in this round.
+    /// The connected node that most recently broadcast a message, such as a heartbeat, in this round.
     last_broadcaster: Option<usize>,
     /// The connected node that most recently started an election in this round.
     candidate: Option<usize>,
@@ -178,7 +181,7 @@ impl Attack {
             return;
         }
         self.sent_count += 1;
-        // `Crash::Sender(n)` means that the sender is killed when `sent_count` reaches `n`.
+        // `Crash::Sender(n)` kills the node that sends the round's `n`th message.
         if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.try_move(Move::Kill) {
             self.schedule(Duration::ZERO, Task::Crash(from));
         }
@@ -199,8 +202,8 @@ impl Attack {
                 self.candidate = Some(from);
                 self.update_stall_on_election();
             }
-            // Ignore a repeated takeover by the same node. When a leader replies to several late messages, the replies
-            // can look like a new election.
+            // Ignore a repeated takeover by the same node. It may be a false alarm, because a leader's replies to
+            // several late messages can look like a new election.
             Observation::Takeover(first_id) if self.new_leader.replace(from) != Some(from) => {
                 self.schedule(Duration::ZERO, Task::TakeoverSeen(from, first_id));
             }
@@ -263,6 +266,7 @@ impl Attack {
     }
 
     fn start_setup_round(&mut self) {
+        // `Move::Round` stands for the round itself, so this call records that the round has started.
         self.try_move(Move::Round);
         self.schedule_fallback_probe();
         self.schedule(INITIAL_TIMEOUT, Task::TimeOut(0));
@@ -321,9 +325,8 @@ impl Attack {
     }
 
     fn on_timeout(&mut self, cx: &mut FaultContext<'_>) {
-        // If the round waited in vain for an acknowledged write and the failover time is still unknown, assume that the
-        // cluster never fails over. Set the default failover time, so that later rounds do not wait for the long
-        // `INITIAL_TIMEOUT`.
+        // If no write was acknowledged and the failover time is still unknown, assume that the cluster never fails
+        // over. Set the default failover time, so that later rounds do not wait for the long `INITIAL_TIMEOUT`.
         if self.round.number > 0 && self.round.end_condition == EndCondition::Acknowledgement {
             self.failover_time.get_or_insert(DEFAULT_FAILOVER_TIME);
         }
@@ -351,8 +354,9 @@ impl Attack {
         }
     }
 
-    /// Called after a failover. Sets the failover time to the time that has passed since the victim was isolated. Does
-    /// nothing if the failover time is already known, if the round has a stall, or if the round isolates no victim.
+    /// Measures the failover time, right after a failover. The measurement runs from the start of the round, when the
+    /// victim was isolated. Does nothing if the failover time is already known, if the round has a stall, or if the
+    /// round isolates no victim.
     fn measure_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
             let elapsed = self.now - self.round_start;
@@ -361,7 +365,8 @@ impl Attack {
         }
     }
 
-    /// Ends the round, either immediately or after a short delay. Called when the round's end condition is met.
+    /// Schedules the end of the round, either immediately or after a short delay. Called when the round's end condition
+    /// is met.
     fn end_round(&mut self) {
         if !std::mem::take(&mut self.awaits_end_condition) {
             return;
@@ -397,8 +402,8 @@ impl Attack {
         }
     }
 
-    /// Returns whether the adversary should make this move in the current round, and records the move if so. Returns
-    /// false if shrinking has removed the move.
+    /// Records that the adversary makes this move in the current round, and returns true. If shrinking has removed the
+    /// move, returns false instead, and the caller must skip the move.
     fn try_move(&mut self, kind: Move) -> bool {
         self.moves.try_record(self.move_id(kind), self.now)
     }

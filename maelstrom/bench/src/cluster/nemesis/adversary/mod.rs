@@ -9,14 +9,15 @@
 //!
 //! - It sends requests to the victim, which cannot commit them.
 //! - It writes to the nodes that are still connected.
-//! - It asks the victim to read each acknowledged write.
+//! - When a connected node acknowledges a write, the adversary reads the same key from the victim.
 //! - It delivers old messages that it had withheld.
 //!
-//! A round ends as soon as a write is acknowledged or another node takes over as leader.
+//! A round typically ends when a connected node acknowledges a write or takes over as leader.
 //!
 //! The adversary does not depend on the nodes' protocol. The [`traffic`] module infers the leader from the structure of
-//! the messages. The workload translates the adversary's abstract reads and writes into workload operations. The
-//! [`round`] module generates a random plan for each round, and the [`attack`] module executes the plan.
+//! the messages. The adversary's reads and writes are abstract, and each workload translates them into its own
+//! operations. The [`round`] module generates a random plan for each round, and the [`attack`] module executes the
+//! plan.
 
 mod attack;
 mod moves;
@@ -30,7 +31,7 @@ pub(crate) use moves::{Move, MoveId};
 use super::{Action, Fault, FaultContext, FaultRecord};
 use crate::edn::Value;
 
-/// A fault that watches the messages and replies of a run, and attacks whichever node appears to be the leader.
+/// A nemesis that watches the network traffic of a run, and attacks whichever node appears to be the leader.
 ///
 /// The adversary cuts links between nodes, and drops or delays their messages. It never duplicates a message. It also
 /// sends its own requests, which are recorded in the history. It works best if the workload sends few or no requests,

@@ -1,6 +1,6 @@
-//! The *moves* of an attack. An *attack* is a series of faults and client requests that tries to break a cluster, and a
-//! move is a single action in it. An attack proceeds in *rounds*. A typical round isolates the node that appears to be
-//! the leader, called the *victim*.
+//! The moves of an attack. An *attack* tries to break a cluster with a series of faults and client requests. A *move*
+//! is a single action in that series. An attack proceeds in *rounds*. A typical round isolates the apparent leader,
+//! which is called the *victim*.
 //!
 //! *Shrinking* minimizes a failing run by removing moves. Removing a move can change the timing of later moves, and
 //! even which node is the leader. A move is therefore identified by its round and its kind, not by its time or its
@@ -18,14 +18,14 @@ const IDS_PER_ROUND: u64 = 32;
 /// A kind of move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Move {
-    /// The core of a round: the partition, and a series of *probes*. A probe is a write to a node that is not isolated.
+    /// The round itself: its partition, and a series of *probes*. A probe is a write to a node that is not isolated.
     /// The series continues until a probe is acknowledged.
     Round,
     /// Starts the probe writes at the beginning of the round, without waiting for a new leader to take over.
     EarlyWrites,
-    /// Sends a read along with each probe. The read uses the key of the last acknowledged write.
+    /// Along with each probe, reads the key of the last acknowledged write.
     ReadAcknowledgedKey,
-    /// Sends another read along with each probe. The key is chosen at random, once per round.
+    /// Along with each probe, reads a second key. That key is chosen at random, once per round.
     ReadOtherKey,
     /// After a write is acknowledged, reads its key from the isolated nodes.
     ReadBack,
@@ -43,8 +43,8 @@ pub(crate) enum Move {
     EndDelay,
     /// Kills one node or all nodes, and restarts them immediately.
     Kill,
-    /// Sends one request of the *burst*, a series of requests that the victim receives at the start of the round. The
-    /// number is the request's position in the burst.
+    /// Sends one request of the *burst*. The burst is a series of requests to the victim at the start of the round. The
+    /// field is the request's position in the burst.
     Burst(u64),
 }
 
@@ -95,7 +95,7 @@ pub struct Moves {
     kept: Kept,
     /// For each move that has been made, the time at which it first happened.
     pub(crate) first_move_times: BTreeMap<MoveId, Duration>,
-    /// The move that caused each client operation. The key is the history index of the operation's invocation.
+    /// The move that caused each client operation, keyed by the index of the operation's invocation in the history.
     pub(crate) moves_by_invocation: BTreeMap<usize, MoveId>,
 }
 

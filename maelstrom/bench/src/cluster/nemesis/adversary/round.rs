@@ -3,7 +3,7 @@
 //! happened in the run.
 //!
 //! The probabilities were tuned on Raft implementations with one bug each. No single setting is best for all bugs. For
-//! example, healing the network between two partitions exposes some bugs but masks others. Each seed therefore samples
+//! example, healing the network between two partitions exposes some bugs but masks others. Each run therefore samples
 //! its own [`Probabilities`].
 //!
 //! The **victim** is the node that a round isolates, usually the leader. The nodes that are not isolated are
@@ -15,8 +15,9 @@ use rand::seq::IndexedRandom;
 
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// The number of keys that all rounds share. The adversary sends writes to the connected nodes, and cycles through
-/// these keys. If there were only one key, a later or pending write would mask a lost write.
+/// The number of keys that all rounds share. The adversary cycles through these keys when it writes to the connected
+/// nodes. With only one key, a lost write would go unnoticed, because a later or pending write could have replaced its
+/// value.
 pub(super) const SHARED_KEY_COUNT: u64 = 2;
 
 /// The total number of keys: the shared keys, plus three keys for the bursts.
@@ -26,8 +27,7 @@ pub(super) const KEY_COUNT: u64 = SHARED_KEY_COUNT + 3;
 /// connected nodes.
 const MAX_BURST_SIZE: u64 = 12;
 
-/// For each optional part of a round, the probability that a round includes that part. The values are fixed for a whole
-/// run.
+/// The probabilities of the optional parts of a round. They are fixed for a whole run.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Probabilities {
     write_burst: f64,
@@ -57,9 +57,8 @@ impl Probabilities {
 /// The set of links that a round cuts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Cut {
-    /// The links between a minority and the other nodes. The minority includes the victim. `minority_fraction`
-    /// determines the size of that minority: 0 isolates only the victim, and a value near 1 isolates the largest
-    /// possible minority.
+    /// The round isolates a minority that includes the victim. `minority_fraction` determines the size of that
+    /// minority: 0 isolates only the victim, and a value near 1 isolates the largest possible minority.
     Victim { minority_fraction: f64 },
     /// Each link is cut with probability ½.
     RandomLinks,
@@ -81,21 +80,22 @@ pub(super) enum EndCondition {
     /// A client receives the acknowledgement of a write. At this moment, the leader has just committed the write, and
     /// its followers may not know that yet.
     Acknowledgement,
-    /// A node takes over as leader. At this moment, it has not replicated anything yet. No writes are sent while the
-    /// round waits for this event.
+    /// A node takes over as leader. At this moment, the new leader has not replicated anything yet. No writes are sent
+    /// while the round waits for this event.
     Takeover,
     /// A node sends its vote to a candidate. The next round intercepts the vote in flight, and may deliver it during a
     /// later election.
     VoteReply,
-    /// This multiple of the failover time has elapsed.
+    /// The round has lasted for the given time, which is a multiple of the failover time.
     Time(f64),
 }
 
 /// The timing of a stall. A stall holds back all messages for a while and then delivers them at once.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Stall {
-    /// The stall begins once the round has run for `after`, and it lasts for `length`. Both values are multiples of the
-    /// failover time. Requests time out during the stall, and acknowledgements are stale when they arrive.
+    /// `after` is the delay from the start of the round to the start of the stall, and `length` is the stall's
+    /// duration. Both values are multiples of the failover time. Requests time out during the stall, and
+    /// acknowledgements are stale when they arrive.
     Timed { after: f64, length: f64 },
     /// The stall lasts from the start of one election to the start of the next election. This produces two rival
     /// candidates.
@@ -105,8 +105,8 @@ pub(super) enum Stall {
 /// The nodes that a round kills and restarts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Crash {
-    /// The sender of message number `n`, where `n` is the value in this variant. Only the messages that connected nodes
-    /// send in this round are counted. The sender is killed right after it sends that message.
+    /// `Sender(n)` kills the node that sends the round's `n`th message. The node dies right after it sends that
+    /// message. Only messages from connected nodes are counted.
     Sender(u64),
     /// The victim, at the end of the round.
     Victim,
@@ -124,17 +124,18 @@ pub(super) struct Round {
     pub stall: Option<Stall>,
     /// How long the round continues after `end_condition` is met.
     pub end_delay: Option<f64>,
-    /// An extra key for the adversary to read. It also reads the key of the most recently acknowledged write.
+    /// A key that the adversary reads, in addition to the key of the most recently acknowledged write.
     pub read_key: u64,
     /// Whether the network drops messages at random during the round.
     pub has_loss: bool,
-    /// Whether previously dropped messages are delivered at the start of the round.
+    /// Whether the adversary delivers *late messages* at the start of the round. The adversary saves the messages that
+    /// the network drops, and can deliver them late.
     pub has_late_messages_at_start: bool,
-    /// Whether previously dropped messages are delivered when a new leader takes over.
+    /// Whether the adversary delivers late messages when a new leader takes over.
     pub has_late_messages_at_takeover: bool,
-    /// Whether previously dropped messages are delivered when a node starts an election.
+    /// Whether the adversary delivers late messages when a node starts an election.
     pub has_late_messages_at_candidacy: bool,
-    /// Whether messages sent before a takeover are delivered even if the next round cuts their link.
+    /// Whether messages that are in flight at a takeover still arrive, even if the next round cuts their link.
     pub delivers_messages_sent_before_takeover: bool,
     pub crash: Option<Crash>,
 }
@@ -201,8 +202,9 @@ impl Round {
                 length: rng.random_range(0.3..1.5),
             }
         });
-        // If there are rival candidates, end the round at the takeover, so that the next round separates the candidates
-        // immediately. If a bug lets both candidates win, this keeps the two leaders from deposing each other.
+        // If there are rival candidates, end the round as soon as one of them takes over. The next round then separates
+        // them immediately. If a bug lets both candidates win, the separation keeps each leader from deposing the
+        // other.
         let has_rival_candidates = stall == Some(Stall::AtCandidacy) && rng.random_bool(0.8);
         let end_condition = match rng.random_range(0..20) {
             _ if cut != base_round.cut => EndCondition::Time(rng.random_range(0.0..2.0)),

@@ -13,16 +13,15 @@ use serde_json::value::RawValue;
 
 use crate::net::{Body, Message, is_reply};
 
-/// The longest time between two messages of one broadcast. A node that starts a thread for each peer needs about this
-/// much real time to send a broadcast. With a much longer window, separate retries to different peers would look like a
-/// broadcast.
+/// The longest time between two messages of one broadcast. If a node starts a thread for each peer, the messages can be
+/// about this far apart. With a much longer window, separate retries to different peers would look like a broadcast.
 const BROADCAST_WINDOW: Duration = Duration::from_millis(2);
 
-/// The busiest sender is determined from this many of the most recent messages.
+/// How many of the latest messages `recent_send_count` considers.
 const RECENT_MESSAGE_COUNT: usize = 6;
 
 /// A shape includes this many levels of nested fields. Two levels are enough for a message that is wrapped in an
-/// envelope. A third level would include the replicated data.
+/// envelope. A third level would reach into the replicated data, whose keys vary between messages.
 const SHAPE_DEPTH: usize = 2;
 
 /// The field names and the `type` of a message.
@@ -49,8 +48,8 @@ impl Shape {
         }
     }
 
-    /// Returns whether two messages are of the same kind. Two shapes match if the fields of one are a subset of the
-    /// fields of the other, because many encoders omit empty fields.
+    /// Returns whether two shapes belong to the same kind of message. Many encoders omit empty fields, so it is enough
+    /// that one shape is a subset of the other.
     fn matches(&self, other: &Shape) -> bool {
         self.0.is_subset(&other.0) || other.0.is_subset(&self.0)
     }
@@ -144,8 +143,8 @@ impl TrafficAnalyzer {
             *first = new_start;
             return None;
         }
-        // The adversary spends most of its time parsing. To avoid that cost, assume that the third and later messages
-        // of a broadcast have the same shape as the first message.
+        // Parsing messages is the adversary's main CPU cost. To parse less, assume that the third and later messages of
+        // a broadcast have the same shape as the first message.
         if first.receivers.len() > 1 {
             first.receivers.push(to);
             return None;
@@ -173,7 +172,7 @@ impl TrafficAnalyzer {
         self.is_learning = false;
     }
 
-    /// Returns how many of the last few messages a node sent.
+    /// Returns how many of the last `RECENT_MESSAGE_COUNT` messages came from `node`.
     pub fn recent_send_count(&self, node: usize) -> usize {
         self.recent_senders
             .iter()

@@ -1,9 +1,9 @@
 //! Tests the format of the message log, and how the log handles a full disk or an exhausted quota.
 //!
-//! A line of the log describes one event, with its time in microseconds. A send is
-//! `[time, message ID, sender, receiver, operation index, body]`, and a delivery is `[time, message ID]`. Any other
-//! event has a label as its third element, such as `"lost"`. The `origin` line gives the time at which the history
-//! began.
+//! Each line of the log describes one event. Times are in microseconds. A send is logged as
+//! `[time, message ID, sender, receiver, operation index, body]`, and a delivery as `[time, message ID]`. Any other
+//! event has a label as its third element, such as `"lost"`. The `origin` line gives the time at which the history of
+//! client operations began.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use super::*;
 use crate::net::{EndpointId, Latency, LinkFault, Net, Recording, Role};
 use crate::seed::Seed;
 
-/// An in-memory file that holds at most `capacity` bytes.
+/// A fake disk that keeps a single file in memory, and holds at most `capacity` bytes.
 #[derive(Clone)]
 struct Disk {
     text: Rc<RefCell<Vec<u8>>>,
@@ -46,7 +46,7 @@ fn logging_net(capacity: usize) -> (Net, Disk, [EndpointId; 3]) {
         text: Rc::default(),
         capacity,
     };
-    // `Recording::First(0)` keeps no events in memory. The log on disk is not affected.
+    // With `Recording::First(0)`, the network stores no events in memory. `keep_messages` turns on the log on disk.
     let mut net = Net::new(Latency::constant(ms(10)), Seed(1), Recording::First(0));
     net.keep_messages(MessageLog::new(disk.clone()));
     let endpoints = [("n0", Role::Node), ("n1", Role::Node), ("c0", Role::Client)];
@@ -125,6 +125,7 @@ fn full_log_omits_new_messages_but_records_delivery_of_old_messages() {
         net.send_for(None, Duration::ZERO, a, b, "{}".into());
     }
     while net.next_delivery(Duration::from_secs(1)).is_some() {}
+    // The log omits two of the three messages, but the network still delivers all three.
     assert_eq!(net.journal().omitted_message_count(), 2);
     assert_eq!(net.journal().servers.received, 3);
     drop(net);

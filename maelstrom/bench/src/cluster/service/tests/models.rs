@@ -31,8 +31,8 @@ impl Service for NaiveSeqKv {
             .entry(requester.to_owned())
             .or_default();
         let chosen_index = rng.random_range(*last_seen_index..=self.newest_index);
-        // Maelstrom keeps the states in a ring buffer. The index of a discarded state therefore refers to the newer
-        // state in the same slot.
+        // Maelstrom keeps the states in a ring buffer. If the chosen state has been overwritten, Maelstrom uses the
+        // newer state that now occupies its slot. The `%` reproduces that behavior.
         let states_back = (self.newest_index - chosen_index) as usize % self.states.len();
         let chosen_state = &self.states[self.states.len() - 1 - states_back];
         let (response, state) = apply_to_store(chosen_state, body);
@@ -52,13 +52,13 @@ impl Service for NaiveSeqKv {
 }
 
 /// A reference model of `lww-kv`, the last-write-wins store, ported directly from Maelstrom. The store has two
-/// replicas, and each request also triggers a merge whose source and destination are chosen at random. Unlike `LwwKv`,
-/// the model compares every key during a merge.
+/// replicas. On each request, it merges a random source replica into a random destination replica. The model compares
+/// every key during a merge, whereas the real service (`LwwKv`) does not.
 #[derive(Clone, Default)]
 struct NaiveLwwKv {
     /// The logical clock and the entries of each replica.
     replicas: [(u64, Entries); 2],
-    /// Whether merges take effect (`Kept`) or are discarded (`Lost`).
+    /// What happens to the result of a merge. `Lost` discards it, as Maelstrom does, and `Kept` stores it.
     merges: Merges,
 }
 

@@ -2,8 +2,8 @@
 //!
 //! The store's states are numbered, and state 0 is empty. A requester's *index* is the number of the last state that
 //! the requester saw. For each request, the store picks a random state between that index and the newest state, and
-//! evaluates the request there. If the request would modify the picked state, the store evaluates the request again on
-//! the newest state, and appends a new state.
+//! evaluates the request on the picked state. If the request would modify that state, the store instead applies the
+//! request to the newest state, and appends the result as a new state.
 //!
 //! The test client's `read` and `cas` methods return an error code if the request fails. Error 20 means that the key is
 //! missing, and error 22 means that a compare-and-set found a different value. `cas` returns 0 on success.
@@ -125,8 +125,9 @@ fn no_op_write_can_leave_the_requester_behind() {
     );
 }
 
-/// The store keeps only the newest `RETAINED_STATES` states, in a ring buffer. The number of a discarded state refers
-/// to whichever state now occupies the same slot. A higher index can therefore refer to an older state.
+/// The store keeps only the newest `RETAINED_STATES` states, in a ring buffer. If the store picks a discarded state, it
+/// uses the newer state that now occupies the same slot. A requester's index can therefore increase, wrap around the
+/// buffer, and lead to an older state than before.
 #[test]
 fn far_behind_requester_can_see_the_store_go_backward() {
     let last_value = 3 * RETAINED_STATES;
@@ -142,7 +143,8 @@ fn far_behind_requester_can_see_the_store_go_backward() {
             .as_u64()
             .expect("the key exists in every retained state");
         let index = kv.service.index(&name);
-        // State N holds the value N. The read must come from a retained state, in the slot that the index refers to.
+        // State N holds the value N. The read must come from the retained state that occupies slot
+        // `index % RETAINED_STATES`.
         assert!(read > last_value - RETAINED_STATES, "read {read}");
         assert_eq!(read % RETAINED_STATES, index % RETAINED_STATES);
         let second_read = kv.read(&name, "k").as_u64().expect("the key still exists");

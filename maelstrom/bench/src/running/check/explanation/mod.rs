@@ -17,13 +17,13 @@ pub struct Explanation {
     pub anomaly: String,
     /// The first half of the headline. It states the anomaly, as in `n2 never got the value 22`.
     pub claim: String,
-    /// The second half of the headline. It states the cause. If the cause is unknown, it may give details of the
-    /// anomaly instead.
+    /// The second half of the headline, which states the cause. If the cause is unknown, this field holds details of
+    /// the anomaly, or is `None`.
     pub cause: Option<String>,
-    /// The kind of cause, such as `lost-update`; `None` if no cause is known.
+    /// The kind of cause, such as `never-resent`, or `None` if no cause is known.
     pub cause_name: Option<&'static str>,
-    /// The evidence for the cause. If no cause is known, this tells whether the run also fails without faults. It is
-    /// `None` if there is nothing to report.
+    /// The evidence for the cause. If no cause is known, this field instead records whether the run also fails without
+    /// faults. The field is `None` if there is nothing to report.
     pub evidence: Option<Evidence>,
     /// The relevant events, in chronological order.
     pub events: Vec<Event>,
@@ -36,7 +36,7 @@ pub struct Explanation {
 pub struct Event {
     /// The time since the history began.
     pub at: Duration,
-    /// The node where the event happened. If no node is known, this names the client or the fault instead.
+    /// The node where the event happened. If no node is known, this field holds the name of the client or the fault.
     pub place: String,
     /// A sentence that describes the event.
     pub text: String,
@@ -56,7 +56,7 @@ pub enum Record {
 }
 
 impl Record {
-    /// Returns the variant's name and its index or ID. The name is the one that results and reports use.
+    /// Returns the record's kind and its index or ID. The kind is spelled as in results and reports.
     pub(crate) fn kind_and_id(self) -> (&'static str, u64) {
         match self {
             Record::Operation(index) => ("operation", index as u64),
@@ -76,8 +76,8 @@ pub enum Evidence {
     /// The run passes when it is replayed with the given intervention. An *intervention* delivers a dropped message or
     /// suspends a fault.
     ReplayPasses(Intervention),
-    /// A replay with the given intervention no longer shows the explained anomaly, but does not pass either. A replay
-    /// without any faults passes.
+    /// The given intervention removes this anomaly, but is not enough to make the run pass. The run does pass when it
+    /// is replayed without any faults.
     ReplayCures(Intervention),
     /// No cause is known, and the run passes when it is replayed without faults.
     NeedsFaults,

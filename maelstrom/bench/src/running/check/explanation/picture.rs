@@ -11,7 +11,7 @@ pub enum Tone {
     /// Neutral context.
     #[default]
     Plain,
-    /// A fact that the history has established. The anomaly contradicts this fact.
+    /// An established fact, which the anomaly contradicts.
     Established,
     /// A fact that is no longer true.
     Past,
@@ -42,14 +42,14 @@ pub struct Timeline {
     pub marks: Vec<Mark>,
     /// The indices of two events that contradict each other: first the correct event, then the wrong one.
     pub clash: Option<(usize, usize)>,
-    /// If the anomaly is that a set lacks an element, this is that element, as JSON.
+    /// The value that is missing from a set, as JSON. It is `None` for other kinds of anomaly.
     pub value: Option<String>,
 }
 
 /// An element of a timeline.
 #[derive(Clone, Debug)]
 pub struct Mark {
-    /// The index of the mark's event.
+    /// The index of the event that this mark illustrates.
     pub event: usize,
     /// The mark's meaning, which determines its color.
     pub tone: Tone,
@@ -57,8 +57,8 @@ pub struct Mark {
     pub label: String,
     /// The mark's shape.
     pub shape: Shape,
-    /// The annotations that are drawn beside an operation. They name the client, and may also show the state that the
-    /// node reported at the time.
+    /// The annotations that are drawn beside an operation. They name the client, and may also show the node's
+    /// self-reported state at that time.
     pub beside: Vec<String>,
     /// The lanes in which the mark starts and ends, as indices into [`Timeline::lanes`]. The two differ only for
     /// messages and partitions.
@@ -79,11 +79,11 @@ pub enum Shape {
     Message,
     /// An interval during which a node was in some state, such as holding a value or being the leader.
     Span,
-    /// A fault that affects the whole network, drawn as a band.
+    /// A network-wide fault, drawn as a band.
     Band,
     /// A fault that affects one node or the link between two nodes.
     Cut,
-    /// A note that says what failed to happen after the start time of the mark.
+    /// A note about something that should have happened after `Mark::from`, but did not.
     Note,
 }
 
@@ -94,7 +94,7 @@ pub struct Transaction {
     pub client: String,
     /// The transaction's reads and writes.
     pub parts: Vec<Part>,
-    /// A short reason why this transaction precedes the next, such as `T2 did not see 6`.
+    /// A short reason why this transaction precedes the next, such as `T2 did not see 6`, where 6 is a value.
     pub reason: String,
 }
 
@@ -123,7 +123,7 @@ pub struct Grid {
 /// One operation's view of a log.
 #[derive(Clone, Debug)]
 pub struct GridRow {
-    /// The index of the row's event.
+    /// The index of the event that this row illustrates.
     pub event: usize,
     /// A description of the operation, such as `client 3 polled`.
     pub name: String,

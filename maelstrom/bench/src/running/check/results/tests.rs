@@ -61,7 +61,7 @@ fn overall_verdict_is_the_worst_of_all_checkers() {
 fn malformed_history_has_unknown_verdict() {
     let well_formed = "0 invoke add 1\n1 invoke add 2\n0 fail add 1\n1 fail add 2";
     assert_eq!(check_text(well_formed, GSet).verdict(), Verdict::Invalid);
-    // Turn client 1 into client 0, which then invokes a second operation while its first is still pending.
+    // Turn client 1 into client 0. Client 0 then has two operations pending at once, which is not allowed.
     let results = check_text(&well_formed.replace('1', "0"), GSet);
     assert_eq!(results.verdict(), Verdict::Unknown);
     assert_eq!(results.findings()[0].operations, [1]);
@@ -117,8 +117,8 @@ fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
         results.interrupt(Duration::from_millis(1_500));
         results
     };
-    // Client 1's read lacks the value 1, but that proves nothing. The value may still have been in flight when the run
-    // was interrupted, and a later read might have returned it.
+    // Client 1 reads an empty set after the add has succeeded, but that proves nothing. The added value may still have
+    // been in flight when the run was interrupted, and a later read might have returned it.
     let text = "0 invoke add 1\n0 ok add 1\n1 invoke read nil\n1 ok read []\n0 invoke read nil\n0 info \
                 read nil";
     let missing_value_results = check_interrupted(text, &GSet);

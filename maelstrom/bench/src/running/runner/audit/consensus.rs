@@ -1,5 +1,5 @@
 //! Checks two safety properties of consensus: each term has at most one leader, and a committed entry never changes.
-//! The check uses the states that nodes report on stderr, as JSON.
+//! Nodes print their states to stderr as JSON, and the check reads those reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -36,8 +36,9 @@ pub(super) struct ConsensusCheck {
     changed_indices: BTreeSet<u64>,
     first_change: Option<EntryChange>,
     max_log_len: usize,
-    /// Whether the indices of some entries are unknown. A node may report only the tail of its log, and should then
-    /// give the number of omitted entries in the field `before`. Without that field, the indices are unknown.
+    /// Whether the indices of some entries are unknown. A node is allowed to omit the start of its log from a report.
+    /// It should then put the number of omitted entries in the field `before`. Without that field, the indices are
+    /// unknown.
     has_unknown_indices: bool,
 }
 
@@ -64,6 +65,8 @@ impl ConsensusCheck {
         };
         let log_offset = state["before"].as_u64();
         self.max_log_len = self.max_log_len.max(log.len());
+        // Assume that `log` omits its first entries if it is shorter than the commit count, yet is the longest log
+        // reported so far.
         self.has_unknown_indices |= log_offset.is_none()
             && commit_count > log.len() as u64
             && log.len() == self.max_log_len;

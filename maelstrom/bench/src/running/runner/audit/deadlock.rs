@@ -13,8 +13,8 @@ use crate::net::Body;
 /// for an election or for a lease to expire, but never this long.
 const MIN_WAIT: Duration = Duration::from_secs(3);
 
-/// The maximum number of unanswered requests to remember per *link*, which is a pair of a sender and a receiver. A
-/// small number is enough, because a warning mentions only the oldest request on each link.
+/// The maximum number of unanswered requests to remember per link. A *link* is a `[sender, receiver]` pair. A small
+/// number is enough, because a warning mentions only the oldest request on each link.
 const MAX_REQUESTS_PER_LINK: usize = 32;
 
 /// A request that was delivered but has not been answered.
@@ -27,10 +27,11 @@ struct Request {
 /// Tracks which nodes are waiting for replies from which other nodes.
 #[derive(Default)]
 pub(super) struct WaitForGraph {
-    /// The unanswered requests on each link, oldest first. A reply removes its own request and all older requests.
+    /// The unanswered requests on each link, oldest first. When a request is answered, it is removed together with all
+    /// older requests.
     requests: BTreeMap<Link, VecDeque<Request>>,
-    /// For each node, the last time that a new message from that node was delivered. Retries and heartbeats do not
-    /// count as new messages.
+    /// For each sending node, the delivery time of its latest new message. Retries and heartbeats do not count as new
+    /// messages.
     last_progress: BTreeMap<usize, Duration>,
 }
 
@@ -57,7 +58,7 @@ impl WaitForGraph {
         match requests.iter().position(|request| request.id == id) {
             Some(position) => drop(requests.drain(..=position)),
             // The queue is full, so the reply may belong to a later request that was never stored. All stored requests
-            // are older than such a request.
+            // are older than that request, so remove them all.
             None if requests.len() == MAX_REQUESTS_PER_LINK => requests.clear(),
             None => {}
         }
@@ -108,9 +109,9 @@ impl WaitForGraph {
     }
 }
 
-/// Returns the nodes that stopped answering some type of client request. Such a node let every request of that type
-/// time out, from some point after the last fault until the end of the run. These timeouts must span at least
-/// `MIN_WAIT`.
+/// Returns the nodes that stopped answering some type of client request. On such a node, the requests of that type
+/// began to time out after the last fault, and kept timing out until the end of the run. These timeouts must span at
+/// least `MIN_WAIT`.
 fn nodes_with_client_timeouts(run: &CompletedRun<'_>) -> BTreeSet<usize> {
     let last_fault_end = run
         .faults
@@ -118,9 +119,9 @@ fn nodes_with_client_timeouts(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         .map(|fault| fault.to)
         .max()
         .unwrap_or_default();
-    // Maps a node and an operation type (`f`) to the current streak of timeouts. The streak runs from the invocation of
-    // its first request to the timeout of its latest request. Operation types that are not expected to succeed
-    // (`NEVER_OK`) are ignored.
+    // Maps a node and an operation type (`f`) to the current streak of timeouts. A streak is a pair of times: when the
+    // first of its requests was invoked, and when the latest one timed out. Operation types that are not expected to
+    // succeed (`NEVER_OK`) are ignored.
     let mut unanswered: BTreeMap<(&str, &str), (Duration, Duration)> = BTreeMap::new();
     for (invocation, completion) in run.history.pairs() {
         let Process::Client(process) = invocation.process else {

@@ -1,5 +1,5 @@
-//! Warns about network faults that were injected but never dropped a message. Such a fault is called *untested*,
-//! because the run does not show whether the nodes tolerate it.
+//! Warns if a run injected partitions or message loss, but the fault did not drop any messages. Such a fault is called
+//! *untested*, because the run does not show whether the nodes tolerate it.
 
 use super::{CompletedRun, Finding, WarningKind, format_seconds};
 
@@ -17,8 +17,8 @@ pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
             kind: WarningKind::UntestedFault,
             node: None,
             count: faults_of_kind().count() as u64,
-            // The text describes the first fault of this kind. The full warning puts a label before it, such as "1
-            // fault that dropped nothing".
+            // This text describes the first fault of its kind. In the printed warning, the text follows a label such as
+            // "1 fault that dropped nothing".
             text: format!(
                 "the {name} at {}. This run does not show that the nodes tolerate this kind of fault. Try another \
                  seed, or a shorter --nemesis-interval",

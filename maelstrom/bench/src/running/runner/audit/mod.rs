@@ -1,5 +1,5 @@
-//! The *audit* is a set of extra checks for bugs that Maelstrom's checkers miss. It reports these bugs as warnings,
-//! which do not change the verdict.
+//! The *audit* is a set of extra checks for bugs that Maelstrom's checkers miss. The audit reports these bugs as
+//! warnings, which do not change the verdict.
 //!
 //! The audit observes messages and node states while a test runs. It needs no stored files, and works for both real and
 //! simulated nodes. `docs/explanations.md` describes what triggers each warning.
@@ -129,8 +129,8 @@ impl Audit {
         }
     }
 
-    /// Enables the side-channel check, if it supports `workload`. That check detects nodes that share data without
-    /// sending messages, for example through a file.
+    /// Enables the side-channel check if `workload` is supported. The check detects nodes that share data by some means
+    /// other than messages, such as a file.
     pub fn enable_side_channel_check(&mut self, workload: &str) {
         self.side_channels = side_channel::SideChannelCheck::new(workload);
     }
@@ -159,7 +159,7 @@ impl Audit {
             Route::Peers { from, to } if from != to => {
                 self.has_peer_traffic = true;
                 if let Some(id) = IdField::find(body, &IN_REPLY_TO) {
-                    // This message is a reply, so the link of its request has the opposite direction.
+                    // This message is a reply. Its request traveled in the opposite direction, hence `[to, from]`.
                     self.retries.record_reply([to, from], id.value);
                     self.wait_for_graph.record_reply([to, from], id.value);
                 }
@@ -184,7 +184,7 @@ impl Audit {
             && !is_reply_body(body)
         {
             let id = IdField::find(body, &MSG_ID);
-            // The first delivery of a message shows that the sender makes progress. A repeated delivery does not.
+            // A new message shows that its sender is making progress, but a retry does not.
             if self
                 .retries
                 .record_delivery(at, [from, to], id.as_ref(), body)
@@ -199,7 +199,7 @@ impl Audit {
         }
     }
 
-    /// Records a state that a node reported on stderr.
+    /// Records a node's description of its own state, which the node printed to stderr.
     pub fn record_state(&mut self, at: Duration, node: usize, state: &str) {
         self.consensus.record_state(at, node, state);
     }
@@ -210,7 +210,7 @@ impl Audit {
         self.wait_for_graph.forget_node(node);
     }
 
-    /// Returns the safety violations. These findings hold even if the run ended early.
+    /// Returns the safety violations. These findings are valid even if the run ended early.
     pub fn violations(
         &self,
         workload: &str,
@@ -249,7 +249,7 @@ impl Audit {
     }
 }
 
-/// The node indices of the sender and the receiver of a request.
+/// A `[sender, receiver]` pair of node indices.
 type Link = [usize; 2];
 
 static MSG_ID: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"msg_id\""));

@@ -1,8 +1,8 @@
 //! Detects committed offsets that decrease or disappear in the Kafka workload.
 //!
 //! A node *lists* an offset when it returns the offset in a reply to `list_committed_offsets`. Maelstrom's client
-//! discards the listed offsets, so they are missing from the history. This check therefore parses the messages
-//! themselves.
+//! discards the listed offsets, so they are missing from the history. This check therefore reads them from the network
+//! messages.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,14 +14,15 @@ use crate::net::Body;
 use crate::trace::FaultInterval;
 use crate::workload::Settings;
 
-/// How long a node may take to forward an acknowledged commit to the node that owns the key. Two network round trips
-/// are added to this time.
+/// A node may acknowledge a commit first, and only then forward it to the node that owns the key. The check allows this
+/// much time for the forwarding, plus two network round trips.
 ///
 /// The value cannot be much larger. At the request rate of the Fly.io challenges, the workload uses each key for only
-/// about a second. A much larger value would excuse every reply about the key, leaving nothing to check.
+/// about a second. If the allowed time were that long, every reply about the key would fall within it, and nothing
+/// would be checked.
 const FORWARDING_TIME: Duration = Duration::from_millis(100);
 
-/// How long a commit may take to reach the other nodes. Two network round trips are added to this time.
+/// The check allows this much time, plus two network round trips, for a commit to reach the other nodes.
 const REPLICATION_TIME: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
@@ -97,7 +98,8 @@ pub(super) struct OffsetCheck {
 
 impl OffsetCheck {
     pub fn new(settings: &Settings) -> OffsetCheck {
-        // A single-node cluster needs no allowance. Otherwise add two round trips (four times the one-way latency).
+        // A single node neither forwards nor replicates commits, so it needs no time for either. In a larger cluster,
+        // add two round trips (four times the one-way latency).
         let allowance = |time: Duration| match settings.nodes.len() {
             1 => Duration::ZERO,
             _ => time.saturating_add(settings.latency.saturating_mul(4)),
@@ -164,8 +166,8 @@ impl OffsetCheck {
         }
     }
 
-    /// Returns a regression if the node listed too low an offset for `key`. The expected offset comes from the last
-    /// commit that this node acknowledged. A commit counts only after its `grace_period` has passed.
+    /// Returns a regression if `listed_offset` is lower than expected. The expected offset for `key` comes from the
+    /// last commit that the same node acknowledged. Commits that are still within their `grace_period` are ignored.
     fn find_regression(
         &self,
         list_request: &PendingRequest,
@@ -179,8 +181,8 @@ impl OffsetCheck {
             commit.node == Some(list_request.node)
                 && commit.acknowledged_at.is_some_and(is_past_grace_period)
         })?;
-        // A lower offset is not a bug if another commit explains it. Clients may commit a lower offset than before, and
-        // a node may keep either the highest or the latest offset.
+        // An unexpectedly low offset is acceptable if it could come from another commit. A client may commit a lower
+        // offset than before, and the node may then keep either the highest offset or the latest offset.
         let explains_listed_offset = |other: &Commit| {
             let is_recent =
                 |at: Duration| at.saturating_add(self.reordering_window) >= commit.requested_at;
@@ -205,9 +207,9 @@ impl OffsetCheck {
 
     /// Returns a finding for each node that had a regression.
     ///
-    /// A node is skipped if its first regression overlaps a fault. During a fault, the node may get the offset from a
-    /// stale replica or a deposed leader. The check tolerates this, because the only consequence is that consumers read
-    /// some messages again.
+    /// A node is skipped if a fault could explain its first regression, that is, if a fault was active between the
+    /// commit and the list request. During a fault, the node may get the offset from a stale replica or a deposed
+    /// leader. The check tolerates this, because the only consequence is that consumers read some messages again.
     pub fn findings(
         &self,
         nodes: &[String],

@@ -1,5 +1,5 @@
-//! Detects two kinds of impossible reads that Maelstrom's checkers do not report. One kind returns a value that nobody
-//! wrote. The other kind misses an earlier write in the same transaction.
+//! Detects two kinds of impossible reads that Maelstrom's checkers do not report. One is a read of a value that nobody
+//! wrote. The other is a read that does not see an earlier write of its own transaction.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::workload::Settings;
 
-/// Returns a finding for each kind of impossible read that occurs in the history.
+/// Returns one `Finding` (a warning for the user) for each kind of impossible read in the history.
 pub(super) fn findings(workload: &str, history: &History, settings: &Settings) -> Vec<Finding> {
     let mut check = ReadCheck {
         history,
@@ -32,7 +32,7 @@ struct ReadCheck<'a> {
 }
 
 impl<'a> ReadCheck<'a> {
-    /// Checks that the reads of a set return only elements that some client added.
+    /// Checks the history of a set workload. A read may return only elements that some client added.
     ///
     /// Only the last read of each client is checked, because checking every read would take quadratic time. Sets only
     /// grow, so a wrong element in an earlier read is also in the last read.
@@ -150,8 +150,8 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
-    /// Counts an impossible read. If this is the first finding of this `kind`, also calls `describe` to get a
-    /// description of the read.
+    /// Counts an impossible read in the finding for `kind`. The finding describes only the first such read, so
+    /// `describe` is called only for that read.
     fn report(
         &mut self,
         kind: WarningKind,

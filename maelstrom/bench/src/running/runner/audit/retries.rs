@@ -4,8 +4,7 @@
 //! A *link* is the connection from one sender to one receiver. Heartbeats and periodic gossip also send the same
 //! message over a link many times. A repeated message therefore counts as a retry only in two cases. In the first case,
 //! the message expects a reply that never comes. In the second case, the sender keeps resending many different messages
-//! over one link. Gossip does not look like that, because a node stops resending an old gossip message once it has a
-//! newer one.
+//! over one link. Gossip does not fit the second case, because each new gossip message replaces the previous one.
 //!
 //! Clients may also send many identical requests. A node that forwards each of them is not retrying.
 
@@ -27,8 +26,8 @@ use crate::trace::scalars;
 /// normal if the network duplicates messages or a reply is slow.
 const MIN_DELIVERIES: u32 = 5;
 
-/// The deliveries of a message must span at least this much time to count as an endless retry. This excludes short
-/// bursts of identical messages, for example when several clients add the same number to a counter.
+/// A message counts as an endless retry only if its first and last deliveries are at least this far apart. This
+/// excludes short bursts of identical messages, for example when several clients add the same number to a counter.
 const MIN_RETRY_DURATION: Duration = Duration::from_secs(3);
 
 /// If a message is not delivered again within this time, its sender is assumed to have stopped retrying.
@@ -38,10 +37,10 @@ const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// threshold is high enough to tolerate a node that sends a separate heartbeat for each of a few shards.
 const MIN_RETRY_BACKLOG: usize = 16;
 
-/// The map `RetryCheck::by_message` must have more entries than this before its old entries are removed.
+/// Old entries are removed from `RetryCheck::by_message` only when the map has more than this many entries.
 const PRUNE_THRESHOLD: usize = 1024;
 
-/// A placeholder link that stands for all requests from clients.
+/// A placeholder link. All client requests are recorded under this link, whatever their sender and receiver.
 const FROM_CLIENTS: Link = [usize::MAX; 2];
 
 /// Identifies a message by its link and the hash of its body. The hash omits the `msg_id`, which may change with each
@@ -63,8 +62,7 @@ struct Deliveries {
 #[derive(Default)]
 pub(super) struct RetryCheck {
     by_message: foldhash::HashMap<MessageKey, Deliveries>,
-    /// The resent messages that have not been answered yet. The key is the link and the `msg_id` that a reply would
-    /// refer to.
+    /// The resent messages that have not been answered yet, keyed by link and `msg_id`.
     awaiting_reply: foldhash::HashMap<(Link, u64), MessageKey>,
     size_after_pruning: usize,
     /// The nodes that put a `msg_id` even in their replies to clients. Such a node probably numbers all its messages,
@@ -86,6 +84,7 @@ impl RetryCheck {
         id: Option<&IdField<'_>>,
         body: &Body,
     ) -> u32 {
+        // If the body has a `msg_id`, hash only the text before and after that field.
         let key = (
             link,
             FixedState::default().hash_one(id.map_or([&**body, ""], |id| id.surrounding_text)),
@@ -149,7 +148,7 @@ impl RetryCheck {
             .filter_map(|(_, request)| Some((request.json()?, request.count)))
             .collect();
         for ((link, _), deliveries) in messages {
-            // Ignore retries if the receiver was paused. The network delivers them, but the receiver cannot reply.
+            // Ignore retries to a paused node. The network delivers such retries, but the node cannot reply.
             let was_receiver_paused = run.faults.iter().any(|fault| {
                 fault.name == "pause"
                     && fault.affects(&nodes[link[1]])
@@ -196,8 +195,8 @@ impl Deliveries {
     }
 
     /// Returns whether this message is probably a forwarded client request. A client request *matches* the message if
-    /// the message contains all of the request's data. The message counts as forwarded if there is at least one
-    /// matching request for every two deliveries.
+    /// the message contains all of the request's data. The message counts as forwarded if the number of matching
+    /// requests is at least half the number of deliveries.
     ///
     /// `requests` pairs the body of each client request with the number of times that clients sent it.
     fn is_forwarded_request(&self, requests: &[(Json, u32)]) -> bool {
@@ -227,7 +226,7 @@ impl Deliveries {
     }
 }
 
-/// Returns the scalars in a body, except those in the `ignored` fields.
+/// Returns all numbers, strings and booleans in a body, except those in the `ignored` fields.
 fn payload<'a>(body: &'a Json, ignored: &[&str]) -> Vec<&'a Json> {
     body.as_object()
         .into_iter()

@@ -2,9 +2,12 @@
 //! reached a node although no message could have carried it there.
 //!
 //! The check relies only on the [causal past](CausalPast) of each reply. A client request is in that causal past if a
-//! chain of messages leads from the request to the reply. The check never looks at the content of messages, so it works
-//! for any encoding. The drawback is that it misses a side channel between nodes that also exchange messages often
-//! enough.
+//! chain of messages leads from the request to the reply. A causal past is stored as a vector clock with one *entry*
+//! per node. In a large cluster, several nodes share an entry.
+//!
+//! The check never looks at the content of messages, so it works for any encoding. The drawback is that the check
+//! misses a side channel if the nodes also exchange messages often, because those messages could have carried the
+//! value.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -34,9 +37,8 @@ pub(super) struct SideChannelCheck {
     writers: foldhash::HashMap<Value, foldhash::HashMap<Value, Vec<Request>>>,
     /// The requests that added to a counter.
     additions: Vec<Request>,
-    /// The vector clock entries for which a final counter read has been checked. Each node has an entry (see
-    /// `Request::entry_index`), but in a large cluster several nodes share the same entry. Only the first read per
-    /// entry is checked, because each check scans all additions.
+    /// The nodes on which a final read of the counter has been checked, identified by their vector clock entries.
+    /// Checking a read requires a scan of all additions, so only one read per entry is checked.
     checked_entries: BTreeSet<usize>,
     leak_count: u64,
     first_leak: Option<Leak>,
@@ -105,8 +107,8 @@ impl SideChannelCheck {
         }
         let writers_by_value = self.writers.entry(key.clone()).or_default();
         let writers = writers_by_value.entry(value.clone()).or_default();
-        // Keep only the first write per vector clock entry (usually one entry per node). If a causal past includes a
-        // later write with that entry, it also includes the first write.
+        // Keep only the first write per vector clock entry, which usually means per node. Later writes are redundant: a
+        // causal past that includes one of them also includes the first write.
         if writers
             .iter()
             .all(|writer| writer.entry_index() != request.entry_index())
@@ -115,8 +117,7 @@ impl SideChannelCheck {
         }
     }
 
-    /// Checks the result of an operation on `node`. `past` is the client's causal past, which by now includes the
-    /// causal past of the reply.
+    /// Checks the result of an operation on `node`. `past` is the client's causal past after it has received the reply.
     pub fn record_completion(
         &mut self,
         node: usize,
@@ -161,8 +162,8 @@ impl SideChannelCheck {
     }
 
     /// Returns the first leaked value among `values`. A value has leaked if all requests that wrote it are outside
-    /// `past`. The result is a description of the value, and one of those requests. A value that nobody wrote is
-    /// skipped, because it indicates a different bug.
+    /// `past`. The returned pair holds a description of the value and a request that wrote the value. A value that
+    /// nobody wrote is skipped, because it indicates a different bug.
     fn find_leaked_value<'a>(
         &self,
         key: &Value,
@@ -181,9 +182,10 @@ impl SideChannelCheck {
         Some((description, writers[0]))
     }
 
-    /// Checks a final counter read for a leak. The sum has leaked if it is correct, but the additions in `past` cannot
-    /// explain it. In that case, returns a description of the sum and one addition outside `past`. The workload's
-    /// checker reports incorrect sums.
+    /// Checks whether a final read of the counter returned a leaked sum. A correct sum has leaked if the additions in
+    /// `past` cannot explain it. An incorrect sum is ignored here, because the workload's checker already reports it.
+    ///
+    /// The returned pair holds a description of the sum and one of the additions outside `past`.
     fn find_leaked_sum(
         &mut self,
         node: usize,
@@ -212,8 +214,8 @@ impl SideChannelCheck {
             let is_acknowledged = outcome == Some(Kind::Ok);
             add_delta(&mut correct_sums, delta, is_acknowledged);
             if past.includes(addition) {
-                // The sum may or may not include an addition on another node. A chain of messages leads from that
-                // addition to the reader, but the messages may have carried other data.
+                // If this addition happened on another node, the sum may or may not include it. A chain of messages
+                // leads from the addition to the reader, but those messages may have carried only unrelated data.
                 add_delta(
                     &mut explainable_sums,
                     delta,

@@ -2,7 +2,7 @@
 //! triggers a warning, and a similar run that does not.
 //!
 //! Histories are written with one entry per line: the process, the entry type, the operation and its value.
-//! Even-numbered processes use `n0`, and odd-numbered processes use `n1`.
+//! Even-numbered processes send their requests to node `n0`, and odd-numbered processes to `n1`.
 
 use eddy_judge::notation::history;
 
@@ -29,8 +29,8 @@ fn warning_texts(findings: Vec<Finding>) -> Vec<String> {
 }
 
 /// Returns the audit's warnings about omissions in a two-node run. An *omission* is something that should have happened
-/// but never did, such as a reply. The run's history is parsed from `text`, its entries are `spacing` apart, and the
-/// run ends at `end`.
+/// but never did, such as a reply. `text` is the run's history, `spacing` is the time between history entries, and
+/// `end` is the time at which the run ends.
 fn omissions(audit: &Audit, text: &str, spacing: Duration, end: Duration) -> Vec<String> {
     let entries = history(text);
     let history = History::new(entries.iter().cloned().map(|mut entry| {
@@ -117,8 +117,8 @@ fn offset_warnings(commits: &[i64], listed: &str) -> Vec<String> {
     ))
 }
 
-/// Returns the audit of a Kafka run. A client commits the offsets in `commits` for key `k`, one per second. At 9 s, the
-/// client asks for the committed offsets, and the node replies with the JSON object `listed`.
+/// Returns the audit of a Kafka run. Once per second, a client commits the next offset in `commits` for key `k`. After
+/// 9 seconds, the client asks for the committed offsets, and the node replies with the JSON object `listed`.
 fn commit_and_list(commits: &[i64], listed: &str) -> Audit {
     let mut audit = Audit::new(&settings(1));
     let mut call = |id: u64, request: String, reply: String| {
@@ -181,8 +181,8 @@ fn listed_offset_must_be_highest_or_latest_commit() {
     assert_eq!(offset_warnings(&[5, 3], r#"{"k":5}"#), [""; 0]);
 }
 
-/// Returns the warnings about a run in which `n0` sends a message to `n1` every second for 10 s. `body` builds each
-/// message from its number, and `is_answered` says whether `n1` replies. The run lasts `run_secs` seconds.
+/// Returns the warnings about a run in which `n0` sends a message to `n1` every second for 10 s. `body` returns the
+/// message body for a sequence number, and `is_answered` says whether `n1` replies. The run lasts `run_secs` seconds.
 fn repetition_warnings(
     body: impl Fn(u64) -> String,
     is_answered: bool,
@@ -220,8 +220,8 @@ fn endless_retry_is_reported_but_heartbeat_is_not() {
     );
 }
 
-/// Without a `msg_id`, a repeated message could be a heartbeat. But 20 different messages that all keep repeating must
-/// be a backlog of retries.
+/// A repeated message without a `msg_id` could be a heartbeat. But if a node keeps repeating 20 different messages,
+/// they must be retries.
 #[test]
 fn retry_backlog_is_reported_without_msg_ids() {
     let mut audit = Audit::new(&settings(2));
@@ -285,8 +285,9 @@ fn writes_must_become_readable_on_all_nodes() {
     assert_eq!([warnings_for(0, "7"), warnings_for(1, "7")], ["", ""]);
 }
 
-/// `n0` acknowledges a write, and `fault_free_entries` history entries follow, 200 ms apart. Then a partition keeps
-/// `n1` from hearing the nodes in `blocked`. The reads on `n1` never see the write.
+/// `n0` acknowledges a write. The history continues without faults for `fault_free_entries` entries, which are 200 ms
+/// apart. Then a partition drops all messages to `n1` from the nodes in `blocked`. The reads on `n1` never see the
+/// write.
 #[test]
 fn unreadable_write_is_allowed_only_if_partition_prevented_replication() {
     let is_reported = |fault_free_entries: usize, blocked: &str| {
@@ -307,8 +308,8 @@ fn unreadable_write_is_allowed_only_if_partition_prevented_replication() {
     assert!(is_reported(0, ""));
 }
 
-/// A partition that dropped no message has not tested anything. The audit warns about this only if the nodes send
-/// messages to each other.
+/// The audit warns about a partition that dropped no messages, because that partition had no effect on the run. There
+/// is no warning if the nodes never send messages to each other.
 #[test]
 fn ineffective_partition_is_reported_only_if_nodes_exchange_messages() {
     let partition = "nemesis info start-partition :one\nnemesis info start-partition [:isolated {\"n1\" #{\"n0\"}}]";
@@ -334,7 +335,7 @@ fn node_sending_new_requests_is_not_deadlocked() {
 }
 
 /// `n0` repeatedly sends `n1` a message about key 70. If a client keeps requesting key 70, these messages are forwarded
-/// requests. If the client requests another key, they count as retries.
+/// requests. If the client requests a different key, the same messages count as retries.
 #[test]
 fn forwarded_client_requests_are_not_retries() {
     let warning_count = |requested_key: u64| {
@@ -373,8 +374,9 @@ fn unwritten_set_element_is_reported() {
     assert_eq!([warnings_for("[1]"), warnings_for("[1.0]")], [[""; 0]; 2]);
 }
 
-/// A transaction on `n0` writes 8 and then reads the same key. It may read 7 instead only if another transaction's
-/// write of 7 could have been applied in between. A write from another node can arrive at any time.
+/// A transaction on `n0` writes 8 and then reads the same key. The read must normally return 8. It may return 7 if
+/// another transaction could have written 7 between the write and the read. A write from another node can arrive at any
+/// time.
 #[test]
 fn transaction_must_read_own_write_unless_another_write_intervenes() {
     let is_reported = |other: &str, read: &str| {

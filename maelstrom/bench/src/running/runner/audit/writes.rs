@@ -62,11 +62,11 @@ struct ReadSummary {
     saw_any_write: bool,
     /// Whether any read returned a value that had been written on another node.
     saw_remote_write: bool,
-    /// Reads of keys that had been written on this node. Every such read is recorded as a possible miss. The field is
-    /// used only if `saw_any_write` stays false, in which case all of these reads really missed a write.
+    /// All reads of keys that had been written on this node, whatever the reads returned. This field is used only if
+    /// `saw_any_write` stays false. In that case, every one of these reads missed a write.
     possible_local_misses: MissedReads,
-    /// Reads of keys that had been written on another node at least `REPLICATION_TIME` earlier. These are possible
-    /// misses too. The field is used only if `saw_remote_write` stays false.
+    /// All reads of keys that had been written on another node at least `REPLICATION_TIME` earlier. This field is used
+    /// only if `saw_remote_write` stays false.
     possible_remote_misses: MissedReads,
     /// Reads that returned nothing at least `CONVERGENCE_TIME` after a write to the key.
     overdue_misses: MissedReads,
@@ -207,8 +207,8 @@ fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
 }
 
 /// Returns whether a write had enough time to propagate before a read. The required time is `min_age` plus two round
-/// trips, and no fault may be active during that time. Returns `false` if a node was killed in between, because the
-/// kill may have erased the write.
+/// trips, and no fault may be active during that time. Returns `false` if a node was killed between the write and the
+/// read, because the kill may have erased the write.
 fn had_time_to_propagate(
     run: &CompletedRun<'_>,
     fault_free: &[Range<Duration>],

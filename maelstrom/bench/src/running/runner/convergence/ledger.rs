@@ -13,25 +13,27 @@ use crate::generator::Access;
 use crate::history::{History, Kind, Operation};
 use crate::runner::audit::txn::micro_ops;
 
-/// For some workloads, the ledger does not know which keys and values the run used. The check then numbers its own keys
-/// and values from here.
+/// For some workloads, the ledger does not know which keys and values the run used. In that case, the check's own keys
+/// and values start at this number.
 const FALLBACK_FIRST_KEY: u64 = 1_000_000;
 
-/// The number of registers per read request. It is small enough that the request does not time out even if the node
-/// makes a separate service call for each register.
+/// The number of registers per read request. The number is small so that the request does not time out, even if the
+/// node makes a separate RPC for each register.
 const REGISTERS_PER_REQUEST: usize = 20;
 
 /// The maximum number of registers to compare across nodes. For scale, a Fly.io challenge writes about 2,000 registers.
 const MAX_REGISTERS: usize = 4_000;
 
-/// The number of lists per read request. A read request is then no longer than the workload's own transactions.
+/// The number of lists per read request. With this limit, a read request is never larger than the workload's own
+/// transactions.
 const LISTS_PER_REQUEST: usize = 4;
 
-/// The check reads at most this many lists, and picks the newest ones. The workload uses ten lists at a time.
+/// The check reads at most this many lists, and picks the newest ones. For comparison, the workload uses ten lists at a
+/// time.
 const MAX_LISTS: usize = 12;
 
-/// The check reads at most this many `lin-kv` keys, and picks the newest ones. The *adversary*, a nemesis that also
-/// acts as a client, uses two keys.
+/// The check reads at most this many `lin-kv` keys, and picks the newest ones. For comparison, the *adversary* (a
+/// nemesis that also acts as a client) cycles through two keys.
 const MAX_LIN_KV_KEYS: usize = 2;
 
 /// The writes that have been made so far.
@@ -101,9 +103,9 @@ impl Ledger {
             return;
         };
         self.has_negative_deltas |= delta < 0;
-        // This loop handles only the check's own additions, because `possible_sums` is empty while `new` reads the
-        // history. The check's deltas are positive. An addition with an unknown outcome therefore raises only the upper
-        // bounds.
+        // While `Ledger::new` reads the history, `possible_sums` is still empty. This loop therefore sees only the
+        // check's own additions, whose deltas are all positive. If the outcome of such an addition is unknown, only the
+        // upper bounds rise.
         for (low, high) in &mut self.possible_sums {
             *high += i128::from(delta);
             if operation.kind == Kind::Ok {
@@ -139,8 +141,8 @@ impl Ledger {
         }
     }
 
-    /// Discards all recorded writes. Call this if the workload does not require the writes to survive, for example
-    /// after a node was killed.
+    /// Discards all recorded writes. Call this if the cluster was allowed to lose the writes. For example, some
+    /// workloads allow that when a node is killed.
     pub fn clear_writes(&mut self) {
         self.writes.clear();
     }

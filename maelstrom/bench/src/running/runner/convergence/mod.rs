@@ -9,14 +9,14 @@
 //! 2. The cluster accepts new writes.
 //! 3. Every node can read the new writes too.
 //!
-//! The check then injects extra faults of its own, one for each [`Outage`] in the run's plan. It repeats the three
-//! steps after each outage.
+//! The check then injects extra faults of its own, one for each [`Outage`] in the run's plan. After each outage, it
+//! waits for the three conditions again.
 //!
 //! The check starts only after the run has ended and its history is final. The check's requests do not appear in any
 //! history, metric or log, and the check can only add warnings.
 //!
 //! Many workloads end a run with *final reads*, which read the whole state from every node. Before those reads, the
-//! runner heals all faults and gives the cluster `RECOVERY_PERIOD` to recover. That pause is the *final wait*.
+//! runner heals all faults and gives the cluster `RECOVERY_PERIOD` to recover. That pause is the *recovery wait*.
 
 mod ledger;
 mod outage;
@@ -64,7 +64,7 @@ const REAL_TIME_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// element within this time, so the delay avoids repeated reads. Reading large sets is the main cost of the check.
 const PROPAGATION_TIME: Duration = Duration::from_secs(1);
 
-/// Replication is assumed to be complete if the nodes sent no messages during this many seconds before the final reads.
+/// If the nodes were idle for this many seconds just before the final reads, replication is assumed to be complete.
 const IDLE_SECONDS: u64 = 8;
 
 /// The state of the check.
@@ -82,11 +82,12 @@ struct ConvergenceCheck<'h, 'a> {
     /// The time without progress after which the cluster is considered stuck.
     stall_timeout: Duration,
     /// Whether there was a period in which every node accepted writes. If so, the nodes evidently do not redirect
-    /// clients to a leader or to a key's owner.
+    /// clients to another node, such as a leader.
     all_nodes_accept_writes: bool,
-    /// Whether the run already has an `EndlessRetry` warning, which the check then does not repeat.
+    /// Whether the run already has an `EndlessRetry` warning. If so, the check does not add another.
     had_endless_retries: bool,
-    /// Whether the check has lowered the network latency below the run's original setting.
+    /// Whether the check has lowered the network latency. The check does this if the cluster makes no progress, because
+    /// the nodes' timeouts may be too short for the original latency.
     has_lowered_latency: bool,
     /// Whether a wait reached its time limit while the cluster was still making progress.
     is_unfinished: bool,
@@ -98,7 +99,7 @@ struct ConvergenceCheck<'h, 'a> {
 struct RecoveryPhase {
     /// The recovery time is measured from this instant.
     started_at: Duration,
-    /// A phrase that describes `started_at` in warnings, such as `after n1 was restarted`.
+    /// The phrase that warnings use for this period, such as `after n1 was restarted`.
     when: String,
 }
 
@@ -170,8 +171,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let data_kind = DataKind::of(workload)
             .with_context(|| format!("the check does not know the workload {workload}"))?;
         let is_real_time = run.host.is_real_time();
-        // A register write that was never read during the run may be either late or lost. In a simulated run, the check
-        // can find out which.
+        // If the run wrote a value to a register but never read it back, the write may be either late or lost. In a
+        // simulated run, the check can find out which.
         let may_find_late_writes = data_kind == DataKind::TxnRegisters && !is_real_time;
         let allows_check = |kind: WarningKind| match kind {
             WarningKind::UnreadableWrites => may_find_late_writes,
@@ -194,8 +195,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
 
         let faults = fault_intervals(history);
         let last_fault_end = faults.iter().map(|fault| fault.to).max();
-        // Extend the stall timeout by the longest fault, because exponential backoff can delay the next retry by the
-        // length of that fault.
+        // The duration of the longest fault is added to the stall timeout. With exponential backoff, a node may wait
+        // that long before its next retry.
         let longest_fault = faults
             .iter()
             .map(|fault| fault.to.saturating_sub(fault.from))
@@ -214,8 +215,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
 
         let settings = &run.plan.settings;
         let mut ledger = Ledger::new(data_kind, history, |op| node_of(settings, op));
-        // No challenge requires the writes of transactions (to lists or registers) to survive when a node is killed, so
-        // do not expect to read them back.
+        // The transaction challenges allow a killed node to lose writes. If the run killed a node, do not expect to
+        // read the writes back.
         if outcome.kills > 0 && matches!(data_kind, DataKind::Lists | DataKind::TxnRegisters) {
             ledger.clear_writes();
         }
@@ -259,8 +260,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         self.inject_outages().await
     }
 
-    /// Estimates the recovery time from the history. A node's downtime lasts from the end of the last fault until the
-    /// last request that failed before the node's first success.
+    /// Estimates the recovery time from the history. After the last fault has ended, a node may fail several requests
+    /// before it first serves one. The node's *downtime* runs from the end of the fault to the last of those failures.
     fn recovery_time_in_history(&self) -> Duration {
         let Some(healed_at) = self.last_fault_end else {
             return Duration::ZERO;
@@ -303,6 +304,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
             .filter(|_| self.data_kind.has_final_reads());
         let phase = RecoveryPhase::new(final_wait_start.or(last_event).unwrap_or_default(), when);
 
+        // Query all keys, starting at key 0.
         let mut queries = self.ledger.queries(0);
         if final_wait_start.is_some() {
             self.observe_final_reads(&mut queries);
@@ -311,11 +313,11 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
                     RedundantCheck("the final reads lack values, which the verdict shows");
                 let may_wait = !self.run.host.is_real_time() || self.run.plan.awaits_late_values;
                 ensure!(may_wait, redundant_check);
-                // If the final reads were merely stale, the values were not late. In that case, still wait for the
-                // values, but add a warning only if they never appear.
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&phase, queries).await;
                 }
+                // The final reads were stale, so the missing values may have been replicated in time. Read them again,
+                // and add a warning only if they never appear.
                 let wait_outcome @ WaitOutcome::Failed(..) =
                     self.await_complete_answers(queries).await?
                 else {
@@ -334,7 +336,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         self.await_recovery(&phase, queries).await
     }
 
-    /// Passes the run's final reads to the queries, so that the check does not have to read the same values again.
+    /// Gives the queries the results of the run's final reads, so that the check need not read the same values again.
     fn observe_final_reads(&self, queries: &mut [Box<dyn Query>]) {
         let start = self.run.recovery_wait_started_at.unwrap_or_default();
         let reads = self.history.clients();
@@ -421,16 +423,16 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         .await
     }
 
-    /// Waits for the three conditions in the module documentation. `queries` specifies the acknowledged writes for the
-    /// first condition.
+    /// Waits for the three conditions that the module documentation lists. The first condition holds once every node
+    /// has fully answered `queries`.
     async fn await_recovery(
         &mut self,
         phase: &RecoveryPhase,
         queries: Vec<Box<dyn Query>>,
     ) -> Result<()> {
-        // A wait sends rounds of requests until a round succeeds. If the very first round succeeds, the cluster may
-        // have recovered long before. Such a success shows the recovery time only if the round began as soon as the
-        // fault ended.
+        // Each wait sends rounds of requests until a round succeeds. If the very first round succeeds, the cluster may
+        // have recovered long before that round. The round's timing then says nothing about the recovery time. The
+        // exception is a first round that began as soon as the fault ended.
         let is_informative = |wait_outcome: &WaitOutcome| match wait_outcome {
             WaitOutcome::Succeeded(timing) => {
                 !timing.is_first_round || timing.at <= phase.started_at

@@ -2,8 +2,8 @@
 //! from all earlier faults and is idle.
 //!
 //! Outages are a harder test than the earlier faults. Those faults are short and always heal, and the ongoing client
-//! requests prompt the nodes to repair any damage. An outage instead lasts until the unaffected majority of the nodes
-//! serves requests. After the outage ends, clients write nothing until every node has caught up.
+//! requests prompt the nodes to repair any damage. In contrast, an outage lasts until the unaffected nodes have failed
+//! over and serve requests again. The affected nodes must then catch up without the help of new client writes.
 
 use std::time::Duration;
 
@@ -22,22 +22,23 @@ use crate::seed::{ChaCha8Rng, Seed};
 use crate::text::list;
 
 /// How long the majority may take to resume serving requests. Election timeouts of 2 to 4 s are common, and a split
-/// vote adds a second election timeout.
+/// vote costs another timeout.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The latency between nodes during [`Outage::Lag`].
 const LAG: Duration = Duration::from_millis(600);
 
-/// The number of writes during [`Outage::Lag`], and the time between them. The writes must cause at least 16 different
-/// messages on a link. With fewer, the check for endless retries cannot tell retries from heartbeats.
+/// The number of writes during [`Outage::Lag`], and the time between them. The lag provokes retries, and a check then
+/// looks for retries that never stop. That check can tell retries from heartbeats if a link carries at least 16
+/// different messages, so the writes must produce at least that many.
 const LAG_WRITE_COUNT: usize = 20;
 const LAG_WRITE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// How long nodes may keep retrying after the last write of [`Outage::Lag`].
 const LAG_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// One in this many seeds of a swarm test has outages. A *swarm test* consists of many short runs, each configured by
-/// its seed. The other seeds have no outages, because outages make a run up to twice as long.
+/// A *swarm test* consists of many short runs, each configured by its seed. Outages make a run up to twice as long, so
+/// only every *n*th seed gets them. This constant is *n*.
 const SEEDS_PER_OUTAGE: u64 = 4;
 
 /// The partition durations to sample from. The 2 s duration is listed twice to make it more likely. A 30 s partition
@@ -46,18 +47,18 @@ const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
 
 /// A fault that is injected into an idle cluster after the main part of a run.
 ///
-/// Every outage except `Lag` affects a minority of the nodes. The seed determines that minority, which often includes
-/// the node that sends the most messages. In a two-node cluster, the outage affects one node. The other node is not a
-/// majority, so it is not required to serve requests.
+/// Every outage except `Lag` affects a minority of the nodes. The minority is chosen at random, but often includes the
+/// node that sends the most messages. In a two-node cluster, the outage affects one node. The other node alone is not a
+/// majority, so it does not have to serve requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Outage {
-    /// A minority is partitioned from the majority. The partition lasts until the majority serves requests and the
-    /// given duration has elapsed.
+    /// A minority is partitioned from the majority. The partition lasts at least the given duration, and does not end
+    /// before the majority serves requests again.
     Partition(Duration),
-    /// A one-way partition in which the minority receives nothing from the majority.
+    /// Like `Partition`, but one-way: the minority receives nothing from the majority.
     Deaf(Duration),
-    /// A one-way partition in which the majority receives nothing from the minority.
+    /// Like `Partition`, but one-way: the majority receives nothing from the minority.
     Mute(Duration),
     /// Every round trip between nodes takes more than a second. Clients write during this outage, and the lag ends 10 s
     /// after the last write.
@@ -73,8 +74,7 @@ impl Outage {
     /// Samples the outages for one seed of a swarm test. Most seeds have no outages.
     ///
     /// `survives_partitions` and `survives_kills` say which faults the nodes are expected to survive. Either flag
-    /// enables [`Outage::Crash`]. Crashed nodes never return, so the remaining nodes cannot tell a crash from a
-    /// partition.
+    /// enables [`Outage::Crash`], because a permanent crash looks like a partition to the remaining nodes.
     pub fn sample(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Vec<Outage> {
         if seed.0 % SEEDS_PER_OUTAGE != SEEDS_PER_OUTAGE - 1 {
             return Vec::new();
@@ -163,8 +163,8 @@ impl ConvergenceCheck<'_, '_> {
         Ok(())
     }
 
-    /// Chooses the nodes that an outage affects. The nodes have consecutive indices, because programs usually pick the
-    /// next nodes in order as replicas and fallbacks. The outage is then likely to hit a node together with its
+    /// Chooses the nodes that an outage affects. Most programs use nodes *i* + 1, *i* + 2, and so on as the backups of
+    /// node *i*. This method chooses consecutive nodes, so that the outage is likely to hit a node together with its
     /// backups.
     fn choose_minority(&mut self, outage: Outage, rng: &mut ChaCha8Rng) -> Vec<usize> {
         let node_count = self.nodes.len();
@@ -217,6 +217,7 @@ impl ConvergenceCheck<'_, '_> {
         self.write_to_new_key(&self.nodes.clone(), &mut wait)
             .await?;
         self.run.idle_until(started_at + partition_duration).await?;
+        // Heal the partition.
         drop(cut);
         let now = self.run.now();
         // Allow extra time for recovery. With exponential backoff, a node's next retry can be delayed for as long as
@@ -227,7 +228,8 @@ impl ConvergenceCheck<'_, '_> {
             outage.describe(&self.names_of(minority)),
             (now - started_at).as_secs()
         );
-        // The ledger records the writes so far. Its queries read back the acknowledged writes, starting at `first_key`.
+        // `self.ledger` tracks the clients' writes. `queries` returns reads that verify the acknowledged writes to
+        // `first_key` and all later keys.
         self.await_recovery(
             &RecoveryPhase::new(now, when_phrase),
             self.ledger.queries(first_key),
@@ -301,6 +303,7 @@ impl ConvergenceCheck<'_, '_> {
     }
 
     async fn inject_restart(&mut self, minority: &[usize]) -> Result<()> {
+        // In the Kafka workload, append some messages now, so that their offsets can be committed after the restart.
         let offsets = if self.data_kind == DataKind::Logs {
             self.send_to_new_keys().await?
         } else {
@@ -317,8 +320,8 @@ impl ConvergenceCheck<'_, '_> {
             Outage::Restart.describe(&self.names_of(minority))
         );
         let phase = RecoveryPhase::new(self.run.now(), when_phrase);
-        // Commit the offsets right after the restarted nodes have replied to `init`. A `send` at this point would
-        // prompt the nodes to repair their logs, but a commit does not.
+        // Commit the offsets right after the restarted nodes have replied to `init`. Unlike a Kafka `send`, a commit
+        // does not prompt the nodes to repair their logs.
         let mut queries = self.commit_offsets(offsets).await?;
         queries.extend(self.ledger.queries(0));
         self.await_recovery(&phase, queries).await

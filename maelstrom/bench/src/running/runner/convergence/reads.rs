@@ -1,7 +1,7 @@
 //! Waits until reads on every node reflect all acknowledged writes.
 //!
-//! A *query* reads data from each node. A node's *deficit* measures how much of the acknowledged data is missing from
-//! the node's replies. A node has answered a query *completely* once its deficit is zero.
+//! A *query* is a read that is sent to every node. A node's *deficit* is the amount of acknowledged data that is
+//! missing from its replies. A node has answered a query *completely* once its deficit is zero.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -29,7 +29,7 @@ impl QueryState {
     /// Returns the nodes that still have to be queried because they have not answered completely.
     ///
     /// If `allows_redirects` is true, a node may *redirect*: it refuses the query because another node, such as the
-    /// leader, is responsible. A redirecting node is omitted from the result once another node has answered completely.
+    /// leader, is responsible. Once any node has answered completely, the redirecting nodes are no longer returned.
     fn pending_nodes(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
         let has_any_node_answered = nodes.iter().any(|node| self.query.deficit(*node).is_some());
         let is_redirecting = |node: usize| {
@@ -51,11 +51,12 @@ impl QueryState {
             .collect()
     }
 
-    /// Records the result of a request. Returns whether the node made progress, which means that its deficit reached a
-    /// new minimum.
+    /// Records the result of a request. Returns `true` if the node made progress, that is, if its deficit reached a new
+    /// minimum.
     fn observe(&mut self, result: RequestResult) -> Result<bool> {
         let node = result.node;
         let reply = result.reply.as_ref();
+        // `Query::observe` returns whether the reply is usable.
         if !reply.is_some_and(|reply| self.query.observe(node, reply)) {
             ensure!(
                 reply.is_none() || result.is_error(),
@@ -150,8 +151,8 @@ impl ConvergenceCheck<'_, '_> {
         Ok(duration.unwrap_or_default())
     }
 
-    /// Explains why some queries were never answered completely. If there are both failed requests and missing values,
-    /// reports the failed requests, because an unresponsive node may hold the values that the other nodes lack.
+    /// Explains why some queries were never answered completely. Failed requests take precedence over missing values,
+    /// because an unresponsive node may hold the values that the other nodes lack.
     fn diagnose_failure(&self, mut states: Vec<QueryState>) -> Result<Failure> {
         let mut discrepancies: Vec<Discrepancy> = Vec::new();
         for state in &mut states {
@@ -179,7 +180,8 @@ impl ConvergenceCheck<'_, '_> {
             .map(|discrepancy| discrepancy.count)
             .sum();
         let first = discrepancies.into_iter().next();
-        // If no query can name the missing data, leave the explanation to the workload's checker.
+        // If no query can name the missing data, abandon this check. The workload's checker will explain the problem
+        // instead.
         let first = first.ok_or(RedundantCheck("the nodes agree on a wrong value"))?;
         Ok(Failure::MissingData(Discrepancy { count, ..first }))
     }

@@ -1,4 +1,4 @@
-//! The result of the convergence check. This check follows a run, and tests whether the cluster has recovered from the
+//! The result of the convergence check. After a run, that check tests whether the cluster has recovered from the run's
 //! faults.
 
 use std::time::Duration;
@@ -8,8 +8,8 @@ use super::Outage;
 /// Whether a cluster recovered from its faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecoveryStatus {
-    /// Within 10 s, every node was serving requests and returning all acknowledged values. Maelstrom allows the same
-    /// time for recovery.
+    /// Within 10 s, every node was serving requests and returning all acknowledged values. The limit of 10 s matches
+    /// the time that Maelstrom allows for recovery.
     Recovered,
     /// The cluster took longer to recover, or was still making progress when Eddy stopped waiting.
     Slow,
@@ -31,18 +31,20 @@ impl RecoveryStatus {
     }
 }
 
-/// Describes how a cluster recovered from faults. This covers the faults during the run, and each [`Outage`] (an extra
-/// fault that Eddy injects after the run).
+/// Describes how a cluster recovered from faults. These faults include the run's own faults, and any extra faults that
+/// Eddy injects after the run. Each extra fault is called an [`Outage`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Recovery {
-    /// The worst status after any fault.
+    /// The worst status that any of the faults caused.
     pub status: RecoveryStatus,
-    /// The longest time from the end of a fault until the cluster fully recovered. A fault is not included if the
-    /// cluster stayed stuck after it.
+    /// The longest time from the end of a fault until the cluster fully recovered. Faults that left the cluster stuck
+    /// are ignored.
     ///
-    /// Eddy polls the cluster, so this time can be too high. The error is at most one request timeout plus the larger
-    /// of 100 ms and 25%. For faults during the run, the time includes only the downtime that a client noticed.
+    /// Eddy polls the cluster, so it can overestimate this time by up to one request timeout plus one polling interval.
+    /// That interval is at most 100 ms or 25% of the measured time, whichever is larger.
+    ///
+    /// For the run's own faults, only downtime that a client noticed is counted.
     pub time: Duration,
     /// An explanation of the status, or `None` if the status is [`RecoveryStatus::Recovered`].
     pub evidence: Option<String>,
@@ -63,7 +65,7 @@ pub struct Failover {
 }
 
 impl Recovery {
-    /// Returns the initial result: the cluster recovered, and took no time to do so.
+    /// Returns the result to start from, before any fault is examined. Its status is `Recovered`, and its time is zero.
     pub(super) fn initial() -> Recovery {
         Recovery {
             status: RecoveryStatus::Recovered,
@@ -97,7 +99,7 @@ impl Recovery {
     ///
     /// # Panics
     ///
-    /// Panics if a failover took longer, or if no outage left a majority intact.
+    /// Panics if a failover took longer than `bound`, or if there was no failover to measure.
     #[track_caller]
     pub fn assert_fails_over_within(&self, bound: Duration) {
         assert!(

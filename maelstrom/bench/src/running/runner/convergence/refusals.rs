@@ -17,19 +17,21 @@ use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::runner::phases::RECOVERY_PERIOD;
 
-/// The minimum sample size: a node's failure rate counts only if the node received at least this many requests. For
-/// comparison, a node gets about ten requests of each kind in Fly.io challenge 3b, not counting the first
-/// `RECOVERY_PERIOD` of the run.
+/// The minimum sample size. A node's failure rate is ignored if the node received fewer requests than this. For
+/// comparison, a run of Fly.io's broadcast challenge (3b) yields about ten usable requests of each kind per node.
+/// Requests in the run's first `RECOVERY_PERIOD` are not usable, because an election may be in progress.
 const MIN_REQUESTS: u64 = 8;
 
-/// If nodes may redirect clients, each node must have received at least this many requests before refusals are
-/// reported. A warning is issued if the per-node success rates add up to less than 0.5. In a correct sharded cluster,
-/// the expected sum is 1. With this many requests, 0.5 is three standard deviations below that sum.
+/// The minimum number of requests per node, for workloads in which nodes may redirect clients.
+///
+/// In a correct cluster, exactly one node can serve each request, so the nodes' success rates add up to about 1. The
+/// check warns if the sum is below 0.5. In a sharded cluster the sum varies randomly, but with this many requests, 0.5
+/// is three standard deviations below 1.
 const MIN_REQUESTS_WITH_REDIRECTS: u64 = 32;
 
-/// Refusals are reported only if the examined part of the history is at least this long. This limit excludes the short
-/// runs of a swarm test (a search over many randomized runs). A correct node may shed load under the request rates and
-/// latencies of those runs.
+/// Refusals are reported only if the examined part of the history is at least this long. The purpose is to exempt swarm
+/// tests, which consist of many short, randomized runs. Their request rates and latencies can force even a correct node
+/// to shed load.
 const MIN_EXAMINED_DURATION: Duration = Duration::from_secs(8);
 
 /// To confirm a high refusal rate, the check sends requests to the idle cluster. Each node gets this many requests of
@@ -37,8 +39,8 @@ const MIN_EXAMINED_DURATION: Duration = Duration::from_secs(8);
 const IDLE_REQUESTS_PER_KIND: usize = 16;
 
 /// If every node accepts this many writes during a period without refusals, the check concludes that the nodes never
-/// redirect clients. The other explanation would be that every node was the leader in turn, but so many leader changes
-/// would have caused a refusal.
+/// redirect clients. In theory, the nodes could instead have taken turns as the leader. In practice, that many leader
+/// changes would have caused a refusal.
 const MIN_ACCEPTED_WRITES: usize = 3;
 
 /// The errors that a node returns after it has executed an operation. They are normal results, not refusals.
@@ -166,9 +168,9 @@ impl<'h> ConvergenceCheck<'h, '_> {
         tally
     }
 
-    /// Returns a description of the refusals if a run without faults had too many. Ignores the first `RECOVERY_PERIOD`
-    /// of the run, because an election may be in progress. If any reply arrived after its timeout (`has_late_replies`),
-    /// the nodes may just be slow, so requests that timed out are ignored too.
+    /// Returns a description of the refusals if there were too many. Only runs without faults are checked. Ignores the
+    /// first `RECOVERY_PERIOD` of the run, because an election may be in progress. If any reply arrived after its
+    /// timeout (`has_late_replies`), the nodes may just be slow, so requests that timed out are ignored too.
     pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
         let is_long_enough =
             self.run.plan.settings.time_limit >= RECOVERY_PERIOD + MIN_EXAMINED_DURATION;
@@ -210,8 +212,9 @@ impl<'h> ConvergenceCheck<'h, '_> {
             let mut wait = self
                 .begin_wait(self.stall_timeout)
                 .with_timeout(RECOVERY_PERIOD);
-            // `write_to_new_key` writes the same key on every node of a group. If nodes may redirect, put all nodes in
-            // one group, so that one of the writes reaches the key's owner.
+            // `write_to_new_key` picks one key, and sends a write for that key to each of the given nodes. If nodes may
+            // redirect clients, pass all nodes as one group, so that one of the writes reaches the key's owner.
+            // Otherwise, each node gets its own key.
             let group_size = if self.data_kind.allows_redirects() {
                 nodes.len()
             } else {

@@ -4,7 +4,7 @@
 /// The kind of data that clients write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DataKind {
-    /// A set. The string is the name of the field in which a `read` reply lists the elements.
+    /// A set. A `read` reply lists the elements in one field, and the string is the name of that field.
     Set(&'static str),
     Counter,
     /// The logs of the `kafka` workload.
@@ -17,8 +17,8 @@ pub(super) enum DataKind {
     TxnRegisters,
     /// Unique IDs, which cannot be read back.
     Ids,
-    /// The state of the `orders` or `leader-election` workload. These workloads read their own state at the end of the
-    /// run, so the convergence check only tests whether nodes accept requests.
+    /// The state of the `orders` or `leader-election` workload. These workloads verify their final state themselves, so
+    /// the convergence check only tests whether nodes accept requests.
     AvailabilityOnly,
 }
 
@@ -40,13 +40,14 @@ impl DataKind {
         })
     }
 
-    /// Returns whether a node may refuse a request on the grounds that another node (such as the leader or a shard's
-    /// owner) should handle it.
+    /// Returns whether a node may *redirect* a request, that is, refuse it because another node should handle it. That
+    /// other node could be the leader or a shard's owner, for example.
     pub fn allows_redirects(self) -> bool {
         !matches!(self, DataKind::Set(_) | DataKind::Counter | DataKind::Ids)
     }
 
-    /// Returns whether concurrent reads can abort each other, as happens with transactions and Paxos rounds.
+    /// Returns whether concurrent reads can abort each other. This can happen if a node executes each read as a
+    /// transaction or as a Paxos round.
     pub fn has_conflicting_reads(self) -> bool {
         matches!(
             self,
@@ -54,8 +55,8 @@ impl DataKind {
         )
     }
 
-    /// Returns whether the workload itself reads all data at the end of the run. If it does, the run's verdict already
-    /// reflects any missing values.
+    /// Returns whether the workload ends with the same reads that the convergence check would perform. If so, the run's
+    /// verdict already reflects any missing values.
     pub fn has_final_reads(self) -> bool {
         matches!(self, DataKind::Set(_) | DataKind::Counter | DataKind::Logs)
     }

@@ -9,15 +9,15 @@ use anyhow::Result;
 use super::ConvergenceCheck;
 use crate::runner::WarningKind;
 
-/// The window length for detecting growth, in seconds. Three such windows fit into the idle period before the *final
-/// phase*, in which clients send the last reads of a run.
+/// The window length for detecting growth, in seconds. Three such windows fit into the idle period before a run's
+/// *final phase*. In that phase, clients send their last reads.
 const SHORT_WINDOW_SECS: u64 = 3;
 
 /// The window length for confirming growth, in seconds. It is long enough to average out gossip that is sent every few
 /// seconds.
 const LONG_WINDOW_SECS: u64 = 10;
 
-/// Traffic counts as growing if each window has at least this many times the messages of the previous window. The
+/// Traffic counts as growing if the message count rises by at least this factor from each window to the next. The
 /// factor is low enough to detect linear growth: traffic that has grown linearly for 30 s still gains 10% per short
 /// window.
 const MIN_GROWTH_FACTOR: f64 = 1.05;
@@ -83,9 +83,9 @@ impl TrafficCounts {
 impl ConvergenceCheck<'_, '_> {
     /// Adds a warning if traffic keeps growing while the cluster is idle.
     ///
-    /// The check normally examines the idle period before the final phase. If the workload has no final phase, the
-    /// check must add an idle period, which makes the run longer. It does so only if the run is being extended anyway,
-    /// to test recovery from outages.
+    /// The check normally examines the *recovery wait*, the idle period before the final phase. A workload without a
+    /// final phase has no such period, and adding one makes the run longer. The check therefore adds an idle period
+    /// only if the run will be extended anyway by the recovery tests in `plan.outages`.
     pub(super) async fn check_traffic(&mut self) -> Result<()> {
         let first_second = match self.run.recovery_wait_started_at {
             Some(started_at) => started_at.as_secs() + 1,
@@ -115,7 +115,8 @@ impl ConvergenceCheck<'_, '_> {
         Ok(())
     }
 
-    /// Leaves the cluster idle for three windows. Returns the second of the run at which the first window started.
+    /// Leaves the cluster idle for three windows. Returns the start time of the first window, in seconds since the run
+    /// began.
     async fn idle_for_windows(&mut self, window_secs: u64) -> Result<u64> {
         let first_second = self.run.now().as_secs() + 1;
         let end = Duration::from_secs(first_second + 3 * window_secs);

@@ -1,7 +1,9 @@
-//! Sends the requests of the convergence check. This check follows a run, and tests whether the cluster has recovered.
+//! Sends the requests of the convergence check. This check takes place after a run, and tests whether the cluster has
+//! recovered.
 //!
-//! The check performs several *waits*. During each wait, it sends rounds of requests until some condition holds. The
-//! wait fails if the cluster makes no progress for a period called `stall_timeout`.
+//! The check consists of several *waits*. A wait sends rounds of requests until some condition holds, for example until
+//! the nodes return all acknowledged writes. The wait fails if the cluster makes no progress for a period called
+//! `stall_timeout`.
 
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -19,24 +21,28 @@ use crate::runner::calls::Purpose;
 use crate::steering::Response;
 use crate::text::list;
 
-/// The minimum and maximum pause between two rounds of requests. Within these bounds, the pause is a quarter of the
-/// time since the cluster last made progress. A minute without progress therefore takes about 30 rounds.
+/// The bounds on the pause between two rounds of requests. Within these bounds, the pause is a quarter of the time
+/// since the cluster last made progress. If the cluster stalls for a minute, the check sends about 30 rounds.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 
-/// The initial request timeout on a network with low latency. A request that is dropped during an election blocks its
-/// round until the timeout expires. With a long timeout, that one request would dominate the measured recovery time.
+/// The minimum for a wait's initial request timeout. On a slow network, the initial timeout is ten times the mean
+/// latency instead.
+///
+/// The minimum is short because a request may be dropped during an election. That request blocks its round until the
+/// timeout expires. With a long timeout, that one request would dominate the measured recovery time.
 const MIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum request timeout. The timeout doubles whenever a reply is *late*, that is, arrives after its request has
-/// timed out. This keeps the check from mistaking a slow node for an unresponsive one.
+/// timed out. Doubling keeps the check from mistaking a slow node for an unresponsive one.
 const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A wait ends after this multiple of `stall_timeout`, even if the cluster is still making progress.
+/// The total time limit of a wait, as a multiple of `stall_timeout`. This limit applies even if the cluster is still
+/// making progress.
 const WAIT_LIMIT_FACTOR: u32 = 5;
 
-/// The time without progress after which the check lowers the network latency to [`LOW_LATENCY`]. If half of
-/// `stall_timeout` is shorter, that time is used instead.
+/// If the cluster makes no progress for this long, the check lowers the network latency to [`LOW_LATENCY`]. This period
+/// is capped at half of `stall_timeout`.
 ///
 /// A program's timeouts may be too short for the original latency. Such a program makes progress at the lower latency,
 /// and is then reported as slow instead of stuck.
@@ -51,7 +57,7 @@ pub(super) struct RequestResult {
     pub node: usize,
     /// The reply, which may be an error, or `None` after a timeout.
     pub reply: Option<Json>,
-    /// The time until this request, and all requests that were sent concurrently with it, had completed.
+    /// How long the request took. If several requests were sent concurrently, this is the latency of the slowest one.
     pub duration: Duration,
 }
 
@@ -64,8 +70,9 @@ impl RequestResult {
     }
 
     /// Returns whether the reply to this failed request may be a *redirect*. A redirect means that the node refused the
-    /// request because another node, such as the leader, should handle it. Any reply other than a timeout error may be
-    /// a redirect.
+    /// request because another node, such as the leader, should handle it.
+    ///
+    /// Returns `false` only if there was no reply, or if the node replied with the error code `timeout`.
     pub fn may_be_redirect(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| {
             reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)
@@ -150,7 +157,7 @@ fn format_reason(reply: &Json) -> String {
 pub(super) struct Wait {
     started_at: Duration,
     last_progress_at: Duration,
-    /// The time without progress after which the wait fails.
+    /// The wait fails if the cluster makes no progress for this long.
     stall_timeout: Duration,
     request_timeout: Duration,
     /// The total number of late replies as of the previous round of requests.
@@ -170,7 +177,7 @@ impl Wait {
         self.last_progress_at = now;
     }
 
-    /// Returns the time since the last progress if it is at least `stall_timeout`, and `None` otherwise.
+    /// Returns how long the cluster has gone without progress, or `None` if that time is still below `stall_timeout`.
     pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
         Some(now - self.last_progress_at).filter(|stall_time| *stall_time >= self.stall_timeout)
     }

@@ -17,12 +17,12 @@ use crate::history::{Kind, Operation, Process};
 use crate::runner::history_entry;
 use crate::workload::Step;
 
-/// The number of offsets that each node commits in the Kafka workload. Each offset belongs to a new key. With several
-/// keys, it is likely that the keys have different owners.
+/// In the Kafka workload, the check asks each node to commit an offset for this many new keys. If the cluster shards
+/// its keys, using several keys makes it likely that the commits reach different shards.
 const COMMITS_PER_NODE: usize = 4;
 
-/// The number of keys in one request that lists committed offsets. The number is small, so that the request does not
-/// time out even if the node calls a service once per key.
+/// The maximum number of keys in one `list_committed_offsets` request. The number is small, so that the request does
+/// not time out even if the node calls a key-value service once per key.
 const OFFSETS_PER_REQUEST: usize = 20;
 
 /// The outcome of one round of writes.
@@ -35,7 +35,8 @@ pub(super) struct WriteRound {
 }
 
 impl ConvergenceCheck<'_, '_> {
-    /// Keeps writing to `nodes` until every node has either accepted or redirected a write.
+    /// Keeps writing to `nodes` until every node has either accepted or redirected a write. The wait fails if there is
+    /// no progress for `stall_timeout`.
     pub(super) async fn await_accepted_writes(
         &mut self,
         nodes: &[usize],
@@ -47,8 +48,8 @@ impl ConvergenceCheck<'_, '_> {
         let mut is_first_round = true;
         loop {
             let at = self.run.now();
-            // A refusal counts as a redirect only if another node accepts a write in the same round. So if redirects
-            // are allowed, each round also includes the nodes that have already accepted a write.
+            // A node that has already accepted a write can normally be skipped. But if redirects are allowed, write to
+            // all nodes, because a refusal counts as a redirect only if another node accepts a write in the same round.
             let mut targets = nodes.to_vec();
             targets.retain(|node| {
                 self.data_kind.allows_redirects() || !accepting_nodes.contains(node)
@@ -95,9 +96,12 @@ impl ConvergenceCheck<'_, '_> {
         }
     }
 
-    /// Returns whether all failures in a round may be redirects. At least one node must have accepted the write. If
-    /// several nodes accepted it, `all_nodes_accept_writes` must also be false: a program that has ever accepted writes
-    /// on all nodes at once does not use redirects.
+    /// Returns whether all failures in a round may be redirects. This depends on how many nodes accepted the write:
+    ///
+    /// - If no node accepted it, there is no node to redirect to.
+    /// - If exactly one node accepted it, that node may be the leader.
+    /// - If several nodes accepted it, the answer depends on the cluster's past behavior. If there was ever a time when
+    ///   all nodes accepted writes (`all_nodes_accept_writes`), the failures do not count as redirects.
     fn may_be_redirects(&self, round: &WriteRound) -> bool {
         let is_plausible = match round.accepting_nodes.len() {
             0 => false,
@@ -121,6 +125,7 @@ impl ConvergenceCheck<'_, '_> {
         let (mut requests, mut operations) = (Vec::new(), Vec::new());
         for &node in nodes {
             let (access, settings) = (self.ledger.new_write(key), &self.run.plan.settings);
+            // A *probe* is a list of the workload's operations that perform this write.
             let probe = workload.probe(access, &settings.nodes[node], settings);
             let invocation = probe
                 .into_iter()
@@ -156,7 +161,7 @@ impl ConvergenceCheck<'_, '_> {
                 value,
                 ..history_entry(Process::Nemesis, kind, invocation.f)
             };
-            // The ledger tracks all writes, so that they can be read back later.
+            // Record the write, so that the convergence check can read it back later.
             self.ledger.record_operation(result.node, &operation);
             if kind == Kind::Ok && workload.shows_progress(&operation) {
                 round.accepting_nodes.push(result.node);
@@ -167,8 +172,8 @@ impl ConvergenceCheck<'_, '_> {
         Ok(round)
     }
 
-    /// Asks each node to append messages to several new Kafka keys. Returns one `AckedWrite` per key. Its `value` field
-    /// holds the offset of the key's last message.
+    /// Asks each node to append messages to several new Kafka keys. Returns one `AckedWrite` per key, in which `value`
+    /// is the offset of the key's last message.
     pub(super) async fn send_to_new_keys(&mut self) -> Result<Vec<AckedWrite>> {
         let mut wait = self.begin_wait(self.stall_timeout);
         let mut offsets = Vec::new();
@@ -198,8 +203,8 @@ impl ConvergenceCheck<'_, '_> {
         Ok(offsets)
     }
 
-    /// Commits each offset at the node that acknowledged the send. Returns queries that check whether the successful
-    /// commits are visible.
+    /// Commits the offsets from `send_to_new_keys`. Each commit goes to the node that returned the offset. Returns
+    /// queries that check whether the successful commits are visible.
     pub(super) async fn commit_offsets(
         &mut self,
         offsets: Vec<AckedWrite>,

@@ -38,7 +38,8 @@ impl MaelstromFailure {
         }
         // Three kinds of exception are blamed on a node:
         // * An `ExceptionInfo`, which Maelstrom throws when a node violates the protocol.
-        // * An exception that mentions a working directory. Maelstrom sets one only when it starts a node.
+        // * An exception that mentions a working directory. Maelstrom specifies a working directory only when it starts
+        //   a node's process.
         // * A bare message that does not start with a Java class name.
         let is_node_at_fault = exception.starts_with("clojure.lang.ExceptionInfo")
             || exception.contains("(in directory ")
@@ -55,9 +56,9 @@ impl MaelstromFailure {
         ))
     }
 
-    /// Determines the cause from Maelstrom's results map. This handles verdicts that are unknown because a checker
-    /// threw an exception. Returns `None` if the verdict is known, if no checker threw an exception, or if a node may
-    /// have caused the exception.
+    /// Determines the cause from Maelstrom's results map. If a checker throws an exception, the map contains that
+    /// exception, and the verdict is unknown. Returns `None` if the verdict is known, if no checker threw an exception,
+    /// or if a node may have caused the exception.
     pub(super) fn of_results(results: &Value) -> Option<MaelstromFailure> {
         if Verdict::of_results(results) != Verdict::Unknown {
             return None;
@@ -94,8 +95,8 @@ impl MaelstromFailure {
                 || line.starts_with("Exception in thread ")
                 || line.starts_with("java.")
         };
-        // Prefer an exception that names a missing program, because the root cause omits that name. Otherwise use the
-        // root cause, which is the last exception in the chain.
+        // Normally use the root cause, which is the last exception in the chain. However, if a program is missing, the
+        // root cause omits the program's name. In that case, use the exception that includes the name.
         let exceptions: Vec<&str> = output.lines().filter(is_exception).collect();
         let exception = exceptions
             .iter()
@@ -201,6 +202,7 @@ pub fn exceptions(section: &Value) -> Vec<String> {
             .filter(|line| !line.trim_start().starts_with("at "));
         return messages.map(str::to_owned).collect();
     }
+    // In newer versions, the error is a map, and its `via` field holds the chain of exceptions.
     let chain = error
         .get("via")
         .and_then(Value::as_seq)

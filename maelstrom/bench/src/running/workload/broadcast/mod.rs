@@ -13,7 +13,8 @@ use crate::history::History;
 pub use topology::Topology;
 
 /// Maps the workload's operations to requests. A `broadcast` request carries its value in the field `message`, and the
-/// reply to a `read` lists the values in the field `messages`. This table also serves as the workload's client.
+/// reply to a `read` lists the values in the field `messages`. `CallTable` implements `Client`, so this table is also
+/// the workload's client.
 const CALLS: CallTable = CallTable(&[
     Call::write("broadcast", "message"),
     Call::read("read", |reply| reply.take_list("messages")),
@@ -69,7 +70,7 @@ impl Workload for Broadcast {
     }
 
     fn scale(&self) -> Scale {
-        // The size of each run when Eddy searches for bugs with many short, random runs.
+        // Eddy can search for bugs in many short, random runs. `Scale` sets the size of those runs.
         Scale {
             nodes_max: 12,
             ..Scale::SMALL

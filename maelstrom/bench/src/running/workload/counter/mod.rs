@@ -1,4 +1,4 @@
-//! The g-counter and pn-counter workloads: every node must eventually read the sum of all additions.
+//! The g-counter and pn-counter workloads: eventually, a read on any node must return the sum of all additions.
 
 use rand::RngExt;
 use serde_json::Value as Json;
@@ -13,8 +13,8 @@ use crate::seed::ChaCha8Rng;
 
 /// The g-counter workload: a grow-only counter with deltas in `0..=4`.
 ///
-/// Like Maelstrom, this workload generates the same operations as [`PnCounter`], and discards those with a negative
-/// delta. Two thirds of the remaining operations are reads.
+/// As in Maelstrom, this workload generates the operations of [`PnCounter`] and discards the negative additions. Two
+/// thirds of the remaining operations are reads.
 #[derive(Clone, Copy, Debug)]
 pub struct GCounter;
 
@@ -61,6 +61,7 @@ impl Workload for GCounter {
 
     fn rules(&self, _: &Settings) -> Rules {
         Rules {
+            // Do not classify errors. After an error reply or a timeout, the operation's outcome is unknown.
             handles_errors: false,
             ..Rules::default()
         }
@@ -117,14 +118,15 @@ impl Workload for PnCounter {
     }
 }
 
+/// The requests that clients send. An `add` request has a `delta` field, and the reply to a `read` has a `value` field.
 const CALLS: CallTable = CallTable(&[
     Call::write("add", "delta"),
     Call::read("read", |reply| reply.take_integer("value")),
 ]);
 
 /// Converts a *probe* into a counter operation. A probe is a read or write that the adversary (a nemesis) sends in
-/// addition to the regular load. A write becomes an `add` whose delta is positive, and therefore valid in both
-/// workloads.
+/// addition to the regular load. A write becomes an `add` with a positive delta, because g-counter does not allow
+/// negative deltas.
 fn probe_operation(access: Access) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),
@@ -132,7 +134,7 @@ fn probe_operation(access: Access) -> Invocation {
     }
 }
 
-/// Returns the phases of a run. The main phase mixes reads with additions, whose deltas are in `delta_min..=4`. In the
+/// Returns the phases of a run. The main phase mixes reads and additions. The deltas are in `delta_min..=4`. In the
 /// final phase, every client thread reads once.
 fn phases(settings: &Settings, delta_min: i32) -> Phases {
     let next_operation = move |rng: &mut ChaCha8Rng| {

@@ -1,4 +1,4 @@
-//! The echo checker. It checks that every reply carries the value of its request.
+//! The echo checker. It checks that every reply contains the same text as the request.
 //!
 //! An operation that definitely failed (`Kind::Fail`) counts as a wrong reply, because a node has no reason to refuse
 //! an echo. An operation with an unknown outcome, such as a timeout, is ignored.
@@ -15,7 +15,8 @@ const MAX_EXAMPLES: usize = 8;
 pub struct Mismatch {
     /// The text that was sent.
     pub sent: Value,
-    /// The whole body of the reply. If the node refused the request, this field equals `sent`.
+    /// The whole body of the reply. If the node refused the request, the history has no reply body, and this field
+    /// holds the text that was sent.
     pub received: Value,
     /// The operation's completion.
     pub completion: Operation,

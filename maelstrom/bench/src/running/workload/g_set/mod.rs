@@ -60,8 +60,8 @@ impl Workload for GSet {
         }
     }
 
-    /// In the final phase, each client thread reads the set once. Each of these reads must return every element, so
-    /// Eddy marks them as final reads for the checker. Maelstrom does not mark them.
+    /// In the final phase, each client thread reads the set once. Unlike Maelstrom, Eddy marks these reads as final,
+    /// which tells the checker that they must return every element.
     fn phases(&self, settings: &Settings) -> Phases {
         phases_for_set_workload(settings, "add")
     }
@@ -72,7 +72,7 @@ impl Workload for GSet {
 
     fn rules(&self, _: &Settings) -> Rules {
         Rules {
-            // Do not classify errors. Any error leaves the outcome of the operation unknown.
+            // Do not distinguish definite from indefinite errors. Any error leaves the operation's outcome unknown.
             handles_errors: false,
             ..Rules::default()
         }

@@ -36,7 +36,7 @@ impl Capacity {
     /// Returns the full capacity of a node, as configured in `settings`. Faults that slow the node down are ignored.
     pub fn of_node(node_index: usize, settings: &Settings) -> Capacity {
         let slots = Capacity::parse_slots(settings.options.text("capacities"));
-        let slots = slots.expect("the option was accepted");
+        let slots = slots.expect("the option was validated");
         Capacity {
             slots: slots[node_index % slots.len()],
             ms_per_unit: settings.options.get("ms-per-unit"),
@@ -47,7 +47,7 @@ impl Capacity {
     ///
     /// # Errors
     ///
-    /// Returns an error unless the text is a nonempty list of integers from 1 to `SLOTS`.
+    /// Returns an error if the list is empty, or if an item is not an integer between 1 and the limit `SLOTS`.
     pub(super) fn parse_slots(text: &str) -> Result<Vec<u64>, String> {
         let slots = text.split(',').map(|slots| slots.trim().parse().ok());
         let slots: Option<Vec<u64>> = slots
@@ -82,8 +82,8 @@ struct Job {
 pub(super) struct Arrivals {
     nodes: Vec<String>,
     skew: f64,
-    /// The distribution of the gaps between arrivals, in seconds. This is `None` if `--rate` is 0, which turns off all
-    /// jobs. Any other `--rate` is ignored, because `--load` determines the arrival rate.
+    /// The distribution of the gaps between arrivals, in seconds. The arrival rate comes from `--load`, not from
+    /// `--rate`. However, `--rate 0` turns off all jobs, and this field is then `None`.
     gap_distribution: Option<Exp<f64>>,
     next_arrival: Option<Duration>,
     next_job_number: u64,
@@ -125,8 +125,8 @@ impl Arrivals {
                 units: sample_units(rng),
             });
             self.next_job_number += 1;
-            // At a very low load, the gap could overflow a `Duration`. Cap it at the largest number of seconds that a
-            // command-line option accepts.
+            // At a very low load, the gap could overflow a `Duration`. Cap it at `SECONDS_OR_RUNS`, the limit for
+            // command-line options that take a number of seconds or a number of runs.
             let gap_secs = gap_distribution
                 .sample(rng)
                 .min(SECONDS_OR_RUNS.get() as f64);
@@ -137,7 +137,7 @@ impl Arrivals {
     }
 }
 
-/// Returns the mean arrival rate. `--load` specifies it as a fraction of the cluster's total capacity.
+/// Returns the mean arrival rate. It follows from `--load`, the fraction of the cluster's capacity that the jobs need.
 pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
     let slots: u64 = (0..settings.nodes.len())
         .map(|node| Capacity::of_node(node, settings).slots)

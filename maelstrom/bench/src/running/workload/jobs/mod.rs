@@ -1,10 +1,11 @@
-//! The jobs workload, which tests load balancing. A cluster is compared with an ideal, omniscient scheduler.
+//! The jobs workload, which tests load balancing. It compares the cluster with an ideal, omniscient scheduler.
 //!
 //! Every node is a worker that accepts jobs from clients. A worker has a number of slots, and each slot runs one job at
 //! a time. By default, most jobs arrive at the first node.
 //!
 //! The load is open-loop: arrival times are sampled in advance and do not depend on replies. A job's latency is
-//! measured from its scheduled arrival, so a slow cluster cannot look faster by slowing down its clients.
+//! measured from its scheduled arrival, even if the client sends the job late. A slow cluster therefore cannot look
+//! faster by keeping its clients busy.
 
 mod arrivals;
 mod check;
@@ -31,15 +32,16 @@ pub use arrivals::Capacity;
 pub use check::JobsAnalysis;
 pub use slow::Slow;
 
-/// A client waits this long for a job to complete before the outcome counts as unknown.
+/// How long a client waits for a job to complete. After this time, the client records the outcome as unknown.
 const JOB_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of attempts for the `executed` request, which asks a node for the jobs that it has executed.
 const MAX_ATTEMPTS: u32 = 5;
 
-/// The default number of client threads per node. If no thread is free, jobs wait in arrival order at the clients,
-/// where the cluster cannot schedule them. There must therefore be enough threads for the largest backlog. For example,
-/// at 70% load, making a four-slot node five times slower leaves a few hundred jobs waiting at the first node.
+/// The default number of client threads per node. Each outstanding job occupies one thread. If no thread is free, new
+/// jobs queue up at the clients in arrival order, and the cluster cannot schedule them. There must therefore be enough
+/// threads for the largest backlog. For example, if a four-slot node becomes five times slower at 70% load, a few
+/// hundred jobs pile up at the first node.
 const THREADS_PER_NODE: usize = 400;
 
 /// The jobs workload.
@@ -115,8 +117,8 @@ impl Workload for Jobs {
         THREADS_PER_NODE * nodes
     }
 
-    /// Converts a `job` request into an operation. Returns `None` for an `executed` request, which only the final phase
-    /// of a run may send.
+    /// Converts a `job` request into an operation. Returns `None` for an `executed` request, which is reserved for the
+    /// final phase of a run.
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
         let field = |name| request.get(name).map(Value::from_json);
         let (job, units) = (field("job")?, field("units")?);
@@ -187,7 +189,8 @@ impl Workload for Jobs {
     }
 }
 
-/// Parses the list of jobs that a node has executed: `[["j5", 1], …]`.
+/// Parses the list of jobs that a node has executed. Each entry is a job ID and its number of executions, such as
+/// `["j5", 1]`.
 fn parse_executed_jobs(jobs: &Json) -> Result<Value, Malformed> {
     let malformed = || Malformed(format!("jobs must be a list of [job, count], not {jobs}"));
     let jobs = jobs.as_array().ok_or_else(malformed)?;

@@ -15,8 +15,8 @@ use crate::workload::{Client, Fields, Malformed, Step};
 pub(super) struct KafkaClient {
     /// The next offset to read for each assigned key.
     positions: BTreeMap<String, i64>,
-    /// The result of the current poll operation. A poll that returns messages takes a second request, `commit_offsets`,
-    /// and the result is kept here until that request succeeds.
+    /// The result of the current poll operation. If a poll returns messages, the client sends a second request,
+    /// `commit_offsets`. The result is kept here until that request succeeds.
     pending_poll_result: Option<Value>,
 }
 
@@ -106,7 +106,7 @@ impl KafkaClient {
 
     /// Replaces the assigned keys. A key that stays assigned keeps its position. A newly assigned key starts at offset
     /// 0, not at its committed offset. This imitates Maelstrom's client, which also requests the committed offsets and
-    /// then ignores them. Starting elsewhere would change a run's metrics.
+    /// then ignores them. Using those offsets would make a run's metrics differ from Maelstrom's.
     fn assign(&mut self, keys: &[&str]) {
         let old_positions = std::mem::take(&mut self.positions);
         let position = |key: &str| old_positions.get(key).copied().unwrap_or(0);

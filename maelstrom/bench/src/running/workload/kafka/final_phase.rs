@@ -22,8 +22,8 @@ const MAX_POLL_GAP: Duration = Duration::from_millis(400);
 /// Each thread first invokes `crash` to get a fresh client. It then invokes `assign` to subscribe to every key that was
 /// ever written. Finally, it polls until it reaches the end of each key's log.
 ///
-/// If a poll times out, the thread gets another new client, which is not subscribed to any keys. All later polls return
-/// nothing, so the thread keeps polling until the phase's time limit. Maelstrom behaves the same way.
+/// If a poll times out, the thread's client is replaced again. The thread does not repeat `assign`, so its later polls
+/// return nothing. The thread then keeps polling until the phase's time limit. Maelstrom behaves the same way.
 pub(super) struct FinalReads {
     offsets: Rc<RefCell<OffsetTracker>>,
     /// One reader per thread. Empty until the phase starts.
@@ -120,7 +120,7 @@ impl Generator for FinalReads {
         if self.readers.is_empty() {
             return;
         }
-        // A process number modulo the thread count is the index of the process's thread.
+        // As in Jepsen, process `p` runs on thread `p % thread_count`.
         let thread = process as usize % self.readers.len();
         let unfinished_keys = &mut self.readers[thread].unfinished_keys;
         for (key, polled_offset) in highest_offsets(operation, "poll") {

@@ -29,7 +29,7 @@ use final_phase::FinalReads;
 use offsets::{Key, OffsetTracker};
 use traffic::TrafficGenerator;
 
-/// The final phase ends after at most this long, even if some clients have not read everything.
+/// The time limit of the final phase. The phase ends at this limit even if some clients have not read everything.
 const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The kafka workload.
@@ -77,7 +77,8 @@ impl Workload for Kafka {
         (request["type"] == "send").then(|| Invocation::new("send", micro_op_value("send", fields)))
     }
 
-    /// Returns the operations with which the adversary (an adaptive nemesis) reads or writes a key.
+    /// Returns the operations that read or write one key. The *adversary*, a nemesis that sends its own requests, uses
+    /// them to probe a node.
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         match access {
             Access::Read(key) => vec![assign([&Key::from(key)]), poll()],
@@ -85,6 +86,7 @@ impl Workload for Kafka {
         }
     }
 
+    /// Returns the size of each run in swarm testing, which searches for bugs in many short, random runs.
     fn scale(&self) -> Scale {
         Scale {
             rate: 60,
@@ -120,8 +122,8 @@ impl Workload for Kafka {
     }
 }
 
-/// Builds the value of an operation. The value is a list with one micro-operation, such as `[[:send "k" 1]]`. In this
-/// example, `f` is `send`.
+/// Builds the value of an operation. The value is a list with one micro-operation, such as `[[:send "k" 1]]`. `f` is
+/// the micro-operation's name, and `fields` are its remaining elements.
 fn micro_op_value(f: &str, fields: impl IntoIterator<Item = Value>) -> Value {
     let micro_op = [Value::keyword(f)].into_iter().chain(fields);
     Value::Vector([Value::Vector(micro_op.collect())].into())

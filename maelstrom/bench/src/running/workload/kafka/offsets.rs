@@ -1,11 +1,13 @@
-//! Tracks how far each key's log has been written and read, based on the operations in the history.
+//! Tracks how far each key's log has been written and read. The offsets come from the `send` and `poll` operations in
+//! the history.
 
 use std::collections::BTreeMap;
 
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The key of a log. Generated operations use numbers as keys, but a request from the user may use any string.
+/// The key of a log. The workload generates numeric keys, but a request that the user writes by hand may use any
+/// string.
 pub(super) type Key = Value;
 
 /// Tracks the offsets that sends and polls have returned.
@@ -13,7 +15,8 @@ pub(super) type Key = Value;
 pub(super) struct OffsetTracker {
     /// For each key, the highest offset that any send or poll has returned.
     pub highest: BTreeMap<Key, i64>,
-    /// The keys whose polls lag behind their sends. Each has an acknowledged message that no poll has reached yet.
+    /// The keys whose polls lag behind their sends. Each of these keys has an acknowledged message that no poll has
+    /// reached yet.
     pub unseen: BTreeMap<Key, KeyProgress>,
 }
 
@@ -57,8 +60,8 @@ impl OffsetTracker {
     }
 }
 
-/// Returns the highest offset of each key in `operation`. The list is empty if the operation did not succeed, or if its
-/// name is not `operation_name`.
+/// Returns the highest offset of each key in `operation`. The list is empty unless `operation` succeeded and has the
+/// name `operation_name`.
 pub(super) fn highest_offsets(operation: &Operation, operation_name: &str) -> Vec<(Key, i64)> {
     if operation.kind != Kind::Ok || operation.f != operation_name {
         return Vec::new();
@@ -85,7 +88,8 @@ fn highest_offsets_in_micro_op(micro_op: &[Value]) -> Vec<(Key, i64)> {
     }
 }
 
-/// Converts a key's name to a number if the name is that number's canonical form. Other names remain strings.
+/// Converts a name such as `"7"` to a numeric key. Any other string, including `"07"`, remains a string. Returns `None`
+/// if `name` is not a string.
 fn parse_key(name: &Value) -> Option<Key> {
     let text = name.as_str()?;
     let number = text.parse::<u64>().ok().filter(|n| n.to_string() == text);
@@ -118,8 +122,8 @@ mod tests {
         extra.find(|(key, _)| key == name).map(|(_, value)| value)
     }
 
-    /// Maelstrom's histories reveal which keys Maelstrom tracked. Some `assign` operations list the unseen keys, and
-    /// each `assign` in the final phase lists all keys.
+    /// Maelstrom has a similar tracker, whose state is visible in the histories. Some `assign` operations list the
+    /// unseen keys, and each `assign` at the end of a run lists all keys.
     #[test]
     fn tracked_keys_match_maelstrom_histories() {
         let (mut checked_unseen_lists, mut checked_final_assigns) = (0, 0);

@@ -2,7 +2,7 @@
 //! a `send` or a `poll`. An occasional `assign` changes the keys that a client polls, and an occasional `crash`
 //! restarts a client.
 //!
-//! A key is *unseen* if it has an acknowledged message that no poll has returned yet.
+//! A key is *unseen* if any of its acknowledged messages has not been polled yet.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -20,7 +20,8 @@ use crate::workload::Settings;
 
 /// On average, one in this many operations is an `assign`.
 const OPERATIONS_PER_ASSIGN: u32 = 64;
-/// On average, one in this many `assign` operations is a *catch-up*, which also assigns all unseen keys.
+/// On average, one in this many `assign` operations is a *catch-up*. An ordinary `assign` gives the client one key, and
+/// a catch-up adds all unseen keys.
 const ASSIGNS_PER_CATCH_UP: u32 = 3;
 /// The mean time between two crashes of the same client.
 const MEAN_CRASH_INTERVAL: Duration = Duration::from_secs(30);
@@ -32,8 +33,8 @@ pub(super) struct TrafficGenerator {
     postponed_access: Option<Access>,
     /// The time at which the next crash is due, or `None` before the first operation.
     next_crash_time: Option<Duration>,
-    /// The longest gap between one crash and the next crash of any client. Gaps are uniformly distributed, starting at
-    /// zero.
+    /// The maximum time between two consecutive crashes, counting the crashes of all clients together. Each gap is
+    /// sampled uniformly between zero and this value.
     max_crash_gap: Duration,
     offsets: Rc<RefCell<OffsetTracker>>,
 }
@@ -54,8 +55,8 @@ impl TrafficGenerator {
         }
     }
 
-    /// Returns whether the next operation is a crash. Once a crash is due, each call returns `true` with probability
-    /// 1/2. Returning `true` also schedules the following crash.
+    /// Returns whether the next operation should be a crash. Once a crash is due, each call returns `true` with
+    /// probability 1/2. In that case, the call also sets a new `next_crash_time`.
     fn decide_crash(&mut self, context: &mut Turn<'_>) -> bool {
         let crash_time = *self.next_crash_time.get_or_insert(context.now);
         let should_crash = crash_time <= context.now && context.rng.random();
@@ -90,6 +91,7 @@ impl TrafficGenerator {
         }
         let extra_key = (!unseen.contains_key(key)).then_some(key);
         let invocation = assign(unseen.keys().chain(extra_key));
+        // Annotate the operation with the highest polled offset and the highest sent offset of each unseen key.
         let unseen = unseen.iter().map(|(key, unseen)| {
             let progress = [
                 ("polled", unseen.polled.into()),

@@ -1,8 +1,8 @@
 //! The leader-election workload: clients repeatedly ask every node for the current leader and term.
 //!
-//! A *tenure* is one node's leadership in one term. A *claim* is a reply in which a node names itself as the leader.
-//! A tenure must have lasted at least from its first claim to its last claim. The checker looks for overlaps between
-//! these intervals.
+//! A *tenure* is one node's leadership in one term. A *claim* is a reply in which a node names itself as the leader. A
+//! tenure covers at least the interval from its first claim to its last claim. The checker looks for tenures whose
+//! intervals overlap.
 
 mod check;
 mod generator;
@@ -23,7 +23,7 @@ use generator::RoundRobinQueries;
 
 pub use check::{LeaderElectionAnalysis, Tenure};
 
-/// The minimum reply timeout. Clients wait this long or ten times the mean network latency, whichever is longer.
+/// The minimum reply timeout. The timeout is ten times the mean network latency, but never less than this.
 const MIN_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The leader-election workload.
@@ -59,7 +59,7 @@ impl Workload for LeaderElection {
     }
 
     fn validate(&self, settings: &Settings) -> Result<(), String> {
-        // If there are too few client threads, the error message suggests one thread per node.
+        // The last argument is the number of client threads per node that the error message suggests.
         settings.require_thread_per_node("leader-election asks every node", 1)
     }
 

@@ -3,8 +3,8 @@
 //! Checking linearizability is expensive, so each register is used only briefly. The client threads are divided into
 //! groups, and each group has twice as many threads as there are nodes. A group uses one register (key) at a time.
 //!
-//! As in Jepsen, a thread continues as a new process after every operation with an unknown outcome. Once too many
-//! processes have used a group's key, the group moves to a fresh key.
+//! As in Jepsen, a thread gets a new process ID after every operation with an unknown outcome. Once too many processes
+//! have used a group's key, the group moves to a fresh key.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -23,8 +23,9 @@ use crate::generator::{Access, Generator, Invocation, Next, Stagger, Threads, Tu
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
-/// Maelstrom's limit on the number of processes per key. With 11 or more nodes, a group starts with more processes than
-/// this, so Maelstrom abandons every key before using it. Eddy avoids that by raising the limit to the group size.
+/// Maelstrom's limit on the number of processes per key. With 11 or more nodes, a group starts with at least 22
+/// processes, which already exceeds the limit. Maelstrom then abandons every key before using it. Eddy avoids that by
+/// raising the limit to the group size.
 const MAX_PROCESSES_PER_KEY: usize = 20;
 
 /// The lin-kv workload.
@@ -75,6 +76,7 @@ impl Workload for LinKv {
         Some(Invocation::new(f, key_value_pair(field("key")?, value)))
     }
 
+    /// Translates a generic read or write into a lin-kv operation.
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![match access {
             Access::Read(key) => read(key),
@@ -84,6 +86,8 @@ impl Workload for LinKv {
         }]
     }
 
+    /// Returns the cluster size, request rate and run length for randomized tests. `WITH_LEADER` is the preset for
+    /// workloads whose nodes elect a leader.
     fn scale(&self) -> Scale {
         Scale::WITH_LEADER
     }
@@ -106,7 +110,7 @@ impl Workload for LinKv {
         Phases::main(Stagger::new(settings.rate, generator))
     }
 
-    /// Returns the minimum number of threads that this workload needs.
+    /// Returns the size of one thread group, which is the lowest concurrency that this workload allows.
     fn default_concurrency(&self, nodes: usize) -> usize {
         2 * nodes
     }
@@ -133,7 +137,8 @@ impl Workload for LinKv {
 /// Generates register operations, and assigns a key to each group of threads.
 struct RegisterGenerator {
     /// The threads that issue reads. As in Maelstrom, these are the lowest-numbered threads overall, not the lowest in
-    /// each group. All readers are therefore in the first group, and the other groups only write.
+    /// each group. All readers are therefore in the first group, and the other groups issue only writes and
+    /// compare-and-sets.
     readers: Range<usize>,
     groups: Vec<ThreadGroup>,
     next_key: u64,

@@ -1,4 +1,5 @@
-//! The final phase of the orders workload. This phase reads the shop's whole state from every node.
+//! The final phase of the orders workload, which models a shop. This phase reads the shop's whole state from every
+//! node.
 
 use std::collections::VecDeque;
 
@@ -61,7 +62,10 @@ impl Generator for FinalReads {
             let reads = self.initial_reads();
             self.remaining_reads = Some(vec![reads; self.nodes.len()]);
         }
-        let remaining_reads = self.remaining_reads.as_mut().expect("it was just filled");
+        let remaining_reads = self
+            .remaining_reads
+            .as_mut()
+            .expect("the reads were just initialized");
         let node_count = remaining_reads.len();
         let free_threads =
             (0..context.threads.len()).filter(|&thread| context.threads.is_free(thread));

@@ -1,5 +1,5 @@
-//! Generates the main phase of the `orders` workload. The operations are orders, payments, restocks and reads, and some
-//! of them are retried.
+//! Generates the operations for the main phase of the `orders` workload. Clients place orders, pay for them, restock
+//! products and read the results. They also retry some of their requests.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -18,8 +18,8 @@ use crate::workload::Settings;
 
 /// On average, one in this many operations is a retry of an earlier operation.
 const OPERATIONS_PER_RETRY: u32 = 10;
-/// The probability that a retry picks an operation whose outcome is unknown, provided that such an operation exists.
-/// All other retries pick an operation whose outcome is known.
+/// The fraction of retries that repeat an operation with an unknown outcome, if there is such an operation. All other
+/// retries repeat an operation with a known outcome.
 const UNKNOWN_OUTCOME_RETRY_FRACTION: f64 = 0.75;
 /// On average, one in this many payments is sent before its order.
 const PAYMENTS_PER_EARLY_PAYMENT: u32 = 3;
@@ -35,7 +35,7 @@ const MAX_RETRY_CANDIDATES: usize = 200;
 /// The IDs of all orders so far. After the main phase, a final phase reads the status of each of these orders.
 pub(super) type OrderIds = Rc<RefCell<Vec<String>>>;
 
-/// Generates the operations of the main phase, each on the next free thread.
+/// Generates the operations of the main phase, and assigns each operation to the next free client thread.
 pub(super) struct TrafficGenerator {
     nodes: Vec<String>,
     popularity: Zipf<f64>,
@@ -45,10 +45,10 @@ pub(super) struct TrafficGenerator {
     next_payment_number: u64,
     /// The products that have been restocked at least once.
     stocked_products: BTreeSet<String>,
-    /// The operations that must be sent next: first a restock for each product that an order is the first to request,
-    /// and then that order.
+    /// The operations that must be sent next. The queue lets the generator restock a new product before it sends the
+    /// first order for that product.
     queued_ops: VecDeque<Invocation>,
-    /// The IDs of recently sent orders, which may not have been paid yet.
+    /// The IDs of recently sent orders. Each payment is for one of these orders, unless the payment is sent early.
     recent_orders: VecDeque<String>,
     /// The IDs of orders whose payment was sent early. The orders themselves have not been sent yet.
     prepaid_orders: VecDeque<String>,
@@ -157,8 +157,9 @@ impl TrafficGenerator {
         id
     }
 
-    /// Adds an order's ID to `order_ids` if the ID is new, so that the final phase reads the order's status. A new ID
-    /// comes from outside this generator: from the user, or from the adversary (a nemesis that also sends requests).
+    /// Adds an order's ID to `order_ids` if it is missing, so that the final phase reads the order's status. An ID is
+    /// missing if this generator did not create the order. Such orders come from the user or from the adversary (a
+    /// nemesis that also sends requests).
     fn record_order_id(&mut self, order: &Value) {
         let Some(id) = order.get("order").and_then(Value::as_str) else {
             return;
@@ -179,7 +180,8 @@ impl TrafficGenerator {
             self.prepaid_orders.push_back(id.clone());
             id
         } else {
-            // Some orders are paid twice, which tests that only one payment takes effect.
+            // The order stays in `recent_orders`, so it may be paid twice. This tests that only one payment takes
+            // effect.
             let index = rng.random_range(0..self.recent_orders.len());
             self.recent_orders[index].clone()
         };
@@ -194,8 +196,8 @@ impl TrafficGenerator {
         invocation_with_fields("pay", fields)
     }
 
-    /// Returns a restock of 30 to 60 units. On average, there are eleven orders per restock, and an order line requests
-    /// 3 units. The stock is therefore enough for most orders, but not for all.
+    /// Returns a restock of 30 to 60 units, or 45 on average. With the default options, clients order roughly 60 units
+    /// per restock. The stock is therefore enough for most orders, but not for all.
     fn sample_restock(&mut self, product: String, rng: &mut ChaCha8Rng) -> Invocation {
         self.stocked_products.insert(product.clone());
         let fields = [

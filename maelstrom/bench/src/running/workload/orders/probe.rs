@@ -6,8 +6,8 @@ use crate::edn::Value;
 use crate::generator::{Access, Invocation};
 use crate::workload::Settings;
 
-/// One in this many writes becomes a restock. The remaining writes become orders. Each order is for two products, and
-/// these may belong to different shards.
+/// Every Nth write becomes a restock, where N is this constant. All other writes become orders. Each order is for two
+/// products, which may belong to different shards.
 ///
 /// This constant must be odd. The adversary alternates between two keys, so with an even value, all restocks would go
 /// to the same product.
@@ -17,8 +17,8 @@ const WRITES_PER_RESTOCK: u64 = 3;
 /// lack of stock.
 const RESTOCK_QUANTITY: u64 = 4;
 
-/// Returns the operation for a read or a write by the adversary. The key selects a product. A read becomes a query for
-/// the stock of that product, and a write becomes an order or a restock.
+/// Translates one of the adversary's reads or writes into a list that holds a single operation. The accessed key
+/// selects a product. A read becomes a query for the stock of that product, and a write becomes an order or a restock.
 pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec<Invocation> {
     // Use the same products as the rest of the workload, because the final reads at the end of the run cover only those
     // products.
@@ -37,8 +37,8 @@ pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec
             ],
         ),
         Access::Write(key, id) => {
-            // An order has one line item per product. The second product comes from the adjacent key, and is omitted if
-            // both keys map to the same product.
+            // An order has one line item per product. The products are those of `key` and `key ^ 1`. If both keys map
+            // to the same product, the order has only one line item.
             let line_item = |key: u64| Value::vector([product_of(key), 1_u64.into()]);
             let keys = [key, key ^ 1];
             let item_count = 1 + usize::from(product_of(keys[0]) != product_of(keys[1]));

@@ -10,7 +10,7 @@ fn g_set_mixes_adds_and_reads_equally_and_ends_with_final_reads() {
     let values = adds.iter().map(|op| op.value.clone());
     assert!(values.eq((0..adds.len()).map(Value::from)));
     let total = invocations(&history).count();
-    // Each client thread ends with one final read, which is not part of the mix.
+    // Each client thread ends with one final read. Leave those reads out when computing the fraction of adds.
     assert_fraction(adds.len(), total - threads, 0.5);
 
     let final_reads: Vec<_> = invocations(&history).skip(total - threads).collect();
@@ -85,8 +85,8 @@ fn pn_counter_has_expected_deltas_and_read_ratio() {
 fn g_counter_has_expected_deltas_and_read_ratio() {
     let (deltas, reads) = count_deltas_and_reads(&GCounter);
     let adds = deltas.values().sum();
-    // The g-counter generates the same operations as the pn-counter but omits the negative deltas, which are half of
-    // the adds. That leaves two reads per add.
+    // The pn-counter workload generates one read per add. The g-counter workload drops the adds with a negative delta,
+    // which are half of all adds. That leaves two reads per add.
     assert_fraction(reads, reads + adds, 2.0 / 3.0);
     assert!(deltas.keys().copied().eq(0..5));
     deltas

@@ -115,13 +115,14 @@ fn operation_mix_has_expected_ratios() {
         main_phase.len() - count_ops(&main_phase, "crash"),
         1.0 / 64.0,
     );
-    // The generator samples sends and polls equally often. But a key accepts only 16 sends, so the generator discards
-    // the 17th send for each key. On average, there are therefore 17 polls for every 16 sends.
+    // The generator samples sends and polls equally often. But each key gets at most 16 sends. When the generator
+    // samples a 17th send, it discards that send and replaces the key. On average, there are therefore 17 polls for
+    // every 16 sends.
     assert_fraction(polls, sends + polls, 17.0 / 33.0);
 }
 
-/// An `assign` normally names one key. A *catch-up* `assign` also names every key with messages that no client has
-/// polled yet, and lists those keys in its `unseen` field.
+/// An `assign` normally names one key. A *catch-up* `assign` also names the *unseen* keys, which are the keys that
+/// still have unpolled messages. The operation lists those keys in its `unseen` field.
 #[test]
 fn one_third_of_assign_ops_include_unpolled_keys() {
     let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 100);
@@ -177,8 +178,8 @@ fn each_client_crashes_every_30_seconds_on_average() {
     let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 300);
     let (main_phase, _) = split_phases(&history, 300);
     let crashes: Vec<_> = main_phase.iter().filter(|op| op.f == "crash").collect();
-    // Across all 20 clients, a crash occurs every 1.5 s on average, so expect about 200 crashes in 300 s. The time
-    // between crashes is uniformly distributed in [0, 3 s).
+    // Each of the 20 clients crashes every 30 s on average, so some client crashes every 1.5 s. That makes about 200
+    // crashes in 300 s. The time between two crashes is uniformly distributed in [0 s, 3 s).
     assert!(
         (170..230).contains(&crashes.len()),
         "{} crashes",
@@ -248,7 +249,7 @@ fn every_thread_rereads_all_logs_in_final_phase() {
     }
 }
 
-/// The node withholds the last message of each key, so the clients never catch up in the final phase.
+/// The node omits each key's last message from its poll replies, so the clients never reach the end of the logs.
 #[test]
 fn lagging_client_polls_until_the_time_limit() {
     let mut stub = StubNode {

@@ -32,7 +32,8 @@ impl TestClient {
         }
     }
 
-    /// Assigns `keys` to the client. The client then asks for their committed offsets, and receives `committed`.
+    /// Assigns `keys` to the client. The client then requests the committed offsets of those keys, and this method
+    /// replies with `committed`.
     fn assign(&mut self, keys: &[&str], committed: Json) {
         let assign = Invocation::new("assign", Value::vector(keys.iter().copied()));
         let request = self.0.invoke(&assign);
@@ -88,7 +89,7 @@ fn failed_commit_does_not_roll_back_positions() {
 #[test]
 fn reassignment_keeps_existing_positions_and_starts_new_keys_at_zero() {
     let mut client = TestClient::new();
-    // Like Maelstrom's client, this client ignores the committed offsets (40 in this test).
+    // The server reports a committed offset of 40. The client ignores that offset, as Maelstrom's client does.
     client.assign(&["1", "2"], json!({ "1": 40 }));
     client.start_poll();
     client.reply_to_poll(json!({ "1": [[0, 5]], "2": [[0, 5], [1, 6]] }));

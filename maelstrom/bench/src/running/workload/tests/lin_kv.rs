@@ -1,8 +1,8 @@
-//! Tests which threads of the lin-kv workload perform which operations on which keys.
+//! Tests how the lin-kv workload assigns operations and keys to its client threads.
 //!
-//! The client threads are divided into *groups*. Each group has two threads per node, and uses one key at a time. A
-//! thread continues as a new *process* after each timeout. Once too many processes have used a key, the group moves to
-//! a fresh key.
+//! The client threads are divided into *groups*. Each group has two threads per node, and uses one key at a time. As in
+//! Jepsen, a thread gets a new *process* ID after each timeout. At most 20 processes may use one key, so repeated
+//! timeouts force a group to move to a fresh key.
 //!
 //! The arguments of `settings` are the node count, the thread count and the rate. The number passed to `run` is a
 //! duration in seconds.
@@ -37,8 +37,8 @@ fn concurrency_must_be_a_multiple_of_group_size() {
     }
 }
 
-/// With 2 nodes, the 12 threads form three groups of four. Threads 0 and 1, which are half of the first group, only
-/// read. All other threads choose `cas` twice as often as `write`.
+/// With 2 nodes, the 12 threads form three groups of four. The first half of the first group (threads 0 and 1) performs
+/// only reads. The other threads never read, and choose `cas` twice as often as `write`.
 #[test]
 fn only_the_first_thread_group_performs_reads() {
     let history = run(&LinKv, settings(2, 12, 500.0), 20, reply_ok);
@@ -127,7 +127,7 @@ fn at_most_20_processes_use_each_key() {
 }
 
 /// With 13 nodes, the 52 threads form two groups of 26. Each group therefore exceeds the usual limit of 20 processes
-/// per key from the start. It must still use a key, and keep that key.
+/// per key from the start. Each group must still get a key, and keep that key for the whole run.
 #[test]
 fn group_larger_than_the_process_limit_does_not_hang() {
     let history = run(&LinKv, settings(13, 52, 100.0), 5, reply_ok);
@@ -135,6 +135,7 @@ fn group_larger_than_the_process_limit_does_not_hang() {
     assert_eq!(keys.len(), 2);
 }
 
+/// The timeout is ten times the latency, but at least 1,000 ms.
 #[test]
 fn timeout_scales_with_latency_and_has_a_minimum() {
     let timeout = |latency_ms| {

@@ -21,8 +21,8 @@ use crate::seed::{ChaCha8Rng, Seed};
 /// The latency of every call. A *call* is one request to a node and its reply.
 const CALL_LATENCY: Duration = Duration::from_millis(1);
 
-/// A test harness without a network. Each call goes directly to the closure `node`, which receives the index of the
-/// client thread and the request body. The closure returns the reply, or `None` to simulate a timeout.
+/// A test harness without a network. The closure `node` stands in for all nodes. For each call, it receives the client
+/// thread's index and the request body. It returns the reply, or `None` to simulate a timeout.
 struct Harness<'a, N> {
     workload: &'a dyn Workload,
     settings: Settings,
@@ -36,7 +36,7 @@ struct Harness<'a, N> {
     now: Duration,
 }
 
-/// Returns settings that have no workload-specific options yet. [`run`] fills in the workload's default options.
+/// Returns settings without any workload-specific options. [`run`] adds those options later, with their default values.
 fn settings(nodes: usize, concurrency: usize, rate: f64) -> Settings {
     Settings {
         concurrency,
@@ -149,16 +149,16 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
             .insert((self.now + duration, thread), operation);
     }
 
-    /// Makes all the calls of an operation. Returns the operation's duration, its outcome, and its result if it
-    /// succeeded.
+    /// Makes all the calls of an operation. Returns `(duration, outcome, result)`. The result is `None` unless the
+    /// operation succeeded.
     fn perform(
         &mut self,
         thread: usize,
         invocation: &Invocation,
     ) -> (Duration, Kind, Option<Value>) {
         let rules = self.workload.rules(&self.settings);
-        // An idempotent operation has no side effects, so a timeout counts as a failure. Any other operation may have
-        // taken effect.
+        // `rules.idempotent` lists the operations without side effects, such as reads. If one of them times out, it can
+        // safely count as failed. Any other operation may have taken effect.
         let kind_on_timeout = if rules.idempotent.contains(&invocation.f) {
             Kind::Fail
         } else {
@@ -250,7 +250,9 @@ fn assert_fraction(count: usize, total: usize, probability: f64) {
     );
 }
 
-/// Each workload must handle errors and timeouts as it does in Maelstrom. See `Rules` for the meaning of the fields.
+/// Each workload must follow the same rules as in Maelstrom. `handles_errors` says whether errors are classified as
+/// definite or indefinite. `idempotent` lists the operations without side effects. `reusable` says whether a client is
+/// kept after an operation with an unknown outcome.
 #[test]
 fn error_rules_match_maelstrom() {
     let secs = |seconds| Duration::from_secs(seconds);

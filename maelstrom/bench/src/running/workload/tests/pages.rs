@@ -49,8 +49,8 @@ fn page_examples_match_client_behavior() {
             assert_eq!(reply["type"], *set_up.reply_type, "{name}");
             sent_types.insert(set_up.request["type"].to_string());
         }
-        // The closure acts as a node that responds with the page's example replies. If the client rejects a reply, the
-        // operation completes as `info`.
+        // The closure below plays the node, and answers each request with the page's example reply. If the client
+        // rejects a reply, the operation completes as `info`.
         let history = run(&*workload, settings, 20, |_, request| {
             let request_type = &request["type"];
             let example = examples
@@ -64,7 +64,7 @@ fn page_examples_match_client_behavior() {
             reply["in_reply_to"] = 1.into();
             Some(reply)
         });
-        // A `crash` operation completes as `info` by design, so it does not indicate a rejected reply.
+        // The kafka workload's `crash` operation always completes as `info`, so it does not indicate a rejected reply.
         let rejected_op = history
             .clients()
             .find(|op| op.kind == Kind::Info && op.f != "crash");
@@ -122,12 +122,12 @@ fn request_specs_match_the_page_and_describe_every_field() {
     }
 }
 
-/// When a user sends a request by hand, it is converted to an operation so that the checker sees it. The client then
-/// converts that operation back to a request, which must equal the original.
+/// When a user sends a request by hand, the harness converts it to an operation so that the checker sees it. The client
+/// then converts that operation back to a request, which must equal the original request.
 #[test]
 fn manual_request_round_trips_through_operation() {
-    // These requests cannot be converted to an operation. The first three depend on the client's earlier reads. The
-    // `executed` request depends on which jobs have run.
+    // These requests cannot be converted to an operation. The first three belong to the kafka workload, and depend on
+    // what the client has read before. `executed` belongs to the jobs workload, and depends on which jobs have run.
     let excluded_types = [
         "poll",
         "commit_offsets",

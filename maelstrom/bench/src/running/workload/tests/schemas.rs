@@ -4,7 +4,7 @@
 use super::*;
 
 /// Invokes an operation on a client of `workload`, and answers the client's request with `reply`. Returns the value
-/// that the history records for the operation, or `None` if the client finds the reply malformed.
+/// that would be recorded in the history, or `None` if the client rejects the reply as malformed.
 fn parse_reply(workload: &str, invocation: &Invocation, reply: Json) -> Option<String> {
     let workload = workload_by_name(workload);
     // One node, two client threads, and one operation per second.

@@ -7,6 +7,7 @@ use super::*;
 /// Runs `workload` for 10 seconds and returns the transactions that it generated. Each transaction is a list of
 /// micro-operations of the form `(function, key, value)`.
 fn transactions(workload: &dyn Workload) -> Vec<Vec<(String, i64, Value)>> {
+    // Use 1 node, 4 client threads and 1,000 operations per second.
     let history = run(workload, settings(1, 4, 1000.0), 10, reply_ok);
     let parse_micro_op = |micro_op: &Value| match micro_op.as_seq() {
         Some([f, key, value]) => (
@@ -59,8 +60,8 @@ fn values_written_to_a_key_count_up_from_1_to_at_most_16() {
             assert_eq!(last_values[&key], last_value + 1);
         }
         assert_eq!(last_values.values().max(), Some(&16));
-        // A key is retired after its 16th write. Only the keys that are still in use, at most 10, may have fewer
-        // writes.
+        // A key is retired after its 16th write. A key with fewer writes must therefore still be in use, and at most 10
+        // keys are in use at a time.
         let unfinished_keys = last_values
             .values()
             .filter(|&&last_value| last_value < 16)

@@ -99,7 +99,7 @@ impl Workload for TxnListAppend {
 
     fn rules(&self, _: &Settings) -> Rules {
         Rules {
-            // A thread keeps its client after an operation with an unknown outcome.
+            // A client is reused even after an operation with an unknown outcome, instead of being replaced.
             reusable: true,
             ..Rules::default()
         }
@@ -167,9 +167,9 @@ impl Workload for TxnRwRegister {
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis> {
         let models = parse_models(settings.options.text("consistency-models"));
         let analysis = txn::rw_register::check(history, &models);
-        // If the settings list no nodes, another tool recorded the history. Such a history may legitimately have no
-        // dependencies between transactions. In our own runs, a lack of dependencies means that the nodes returned
-        // nothing useful, so the history is invalid, as it is in Maelstrom.
+        // `settings.nodes` is empty if another tool recorded the history. Such a history may legitimately have no
+        // dependencies between its transactions. If Eddy recorded the history, a lack of dependencies means that the
+        // nodes returned nothing useful. Like Maelstrom, Eddy then reports the history as invalid.
         if settings.nodes.is_empty() {
             Box::new(analysis)
         } else {
@@ -228,8 +228,9 @@ impl DataModel {
         Invocation::new("txn", Value::Vector(micro_ops.collect()))
     }
 
-    /// Returns the transaction for a *probe*, a single read or write that a nemesis sends to test the cluster. For a
-    /// write, the transaction reads the key first, so that the checker knows the previous value.
+    /// Returns a transaction that performs a *probe*. A probe is a single read or write that a nemesis sends to test
+    /// the cluster. If the probe is a write, the transaction reads the key first, so that the checker knows the
+    /// previous value.
     fn probe(self, access: Access) -> Invocation {
         match access {
             Access::Read(_) => self.invocation([access]),
@@ -250,7 +251,7 @@ impl DataModel {
         Phases::main(Stagger::new(settings.rate, AnyThread(generate_txn)))
     }
 
-    /// Validates a micro-operation of a reply, and converts it to the history's format.
+    /// Validates one micro-operation from a node's reply, and converts it to EDN.
     fn parse_micro_op(self, micro_op: &Json) -> Result<Value, Malformed> {
         let malformed = |problem: &str| Malformed(format!("{problem}: {micro_op}"));
         let Some([f, key, value]) = micro_op.as_array().map(Vec::as_slice) else {

@@ -1,8 +1,8 @@
 //! The unique-ids checker. It checks that all acknowledged IDs are distinct.
 //!
 //! Two IDs are the same if they have the same value and type: 1, 1.0 and "1" are three different IDs. The results
-//! include the smallest and the largest ID, so the checker must compare IDs. Some IDs cannot be compared: for example,
-//! a string and an integer, or two JSON objects. As in Maelstrom, such IDs make the verdict unknown.
+//! include the smallest and the largest ID, so the checker must also order the IDs. Some pairs of IDs have no order:
+//! for example, a string and an integer, or two JSON objects. As in Maelstrom, such IDs make the verdict unknown.
 
 use std::cmp::{Ordering, Reverse};
 use std::fmt;
@@ -12,10 +12,10 @@ use crate::check::{Analysis, Contradiction, Finding, Flaw, VALID_IN_EDDY, Verdic
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of duplicate IDs that the EDN results list.
+/// The maximum number of duplicate IDs to list in the EDN results.
 const MAX_LISTED_DUPLICATES: usize = 48;
 
-/// The maximum number of duplicate IDs that an explanation lists.
+/// The maximum number of duplicate IDs to show as examples in an explanation.
 const MAX_EXAMPLES: usize = 8;
 
 /// The result of the unique-ids checker.
@@ -69,8 +69,8 @@ pub fn check(history: &History) -> UniqueIdsAnalysis {
 fn id_range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Value)>, Unordered> {
     let mut range: Option<(&Value, &Value)> = None;
     for id in ids {
-        // Compare the first ID with itself. That comparison fails for a JSON object, so an object is reported even if
-        // it is the only ID.
+        // The first ID is compared with itself. That comparison fails for a JSON object, so an object causes an error
+        // even if it is the only ID.
         let (min_id, max_id) = range.unwrap_or((id, id));
         let unordered = |other: &Value| Unordered(other.clone(), id.clone());
         let versus_min = compare_ids(id, min_id).ok_or_else(|| unordered(min_id))?;
@@ -81,8 +81,9 @@ fn id_range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, V
     Ok(range.map(|(min_id, max_id)| (min_id.clone(), max_id.clone())))
 }
 
-/// Compares two IDs as Clojure does. Numbers are compared by value, regardless of their type. Vectors are compared by
-/// length and then by content. `nil` is less than every other value. Returns `None` if the IDs cannot be compared.
+/// Orders two IDs as Clojure's `compare` does. Numbers are compared by value, regardless of their type. Vectors are
+/// compared by length and then by content. `nil` is less than every other value. Returns `None` if the IDs cannot be
+/// compared.
 fn compare_ids(a: &Value, b: &Value) -> Option<Ordering> {
     match (a, b) {
         (Value::Nil, _) | (_, Value::Nil) => Some(b.is_nil().cmp(&a.is_nil())),
@@ -168,7 +169,8 @@ impl Analysis for UniqueIdsAnalysis {
                 return Value::map([
                     ("valid?", self.verdict().to_edn()),
                     ("error", unordered.to_string().into()),
-                    // The verdict is unknown only to match Maelstrom. This key holds the result of Eddy's own check.
+                    // The verdict is unknown only to match Maelstrom. This key holds the checker's own result: whether
+                    // the IDs are unique.
                     (VALID_IN_EDDY, self.duplicated.is_empty().into()),
                 ]);
             }

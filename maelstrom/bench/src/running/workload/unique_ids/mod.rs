@@ -14,8 +14,8 @@ use crate::seed::ChaCha8Rng;
 
 pub use check::UniqueIdsAnalysis;
 
-/// The workload's only request, `generate`. Like a read, it has no arguments and its reply carries the result. The
-/// result is the field `id`, which may have any type.
+/// The workload's only request, `generate`. It is declared with `Call::read`, because it takes no arguments and returns
+/// a value. That value is the reply's `id` field, which may have any type.
 const CALLS: CallTable = CallTable(&[Call::read("generate", |reply| reply.take_any("id"))]);
 
 /// The unique-ids workload.
@@ -47,8 +47,8 @@ impl Workload for UniqueIds {
         CALLS.operation(request)
     }
 
-    /// Returns the operations that the adversary (an adaptive nemesis) performs. This workload has no reads or writes,
-    /// so the result is always one `generate`.
+    /// Returns the operations to run when the adversary (an adaptive nemesis) asks for a read or a write. This workload
+    /// has neither, so it runs one `generate` instead.
     fn probe(&self, _: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![Invocation::new("generate", Value::Nil)]
     }
@@ -75,7 +75,7 @@ impl Workload for UniqueIds {
 
     fn rules(&self, _: &Settings) -> Rules {
         Rules {
-            // A thread keeps its client after an operation whose outcome is unknown.
+            // Keep using the same client after an indeterminate operation, instead of opening a new client.
             reusable: true,
             ..Rules::default()
         }

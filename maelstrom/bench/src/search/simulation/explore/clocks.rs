@@ -1,8 +1,9 @@
 //! Gives each node its own clock, which advances independently of the others.
 //!
 //! In the asynchronous model, a node cannot assume anything about the speed of another node's clock. Each node
-//! therefore runs on its own simulated host, and each host has its own clock. The search explores *schedules*, which
-//! are possible orders of events. A node's clock advances only when the schedule contains a timeout for that node.
+//! therefore runs on its own simulated host, and each host has its own clock. A *schedule* is one possible order of
+//! events. While the nodes follow a schedule, a node's clock stands still until the schedule fires one of that node's
+//! timeouts.
 //!
 //! Some algorithms, such as leases, depend on clock rates. For those algorithms, all nodes share one host and one
 //! clock.
@@ -14,15 +15,15 @@ use anyhow::Result;
 use crate::host::{Event, Host, NodeFactory, SimulatedHost};
 use crate::seed::Seed;
 
-/// How far each clock advances per turn while the nodes run freely, that is, without a schedule. The clocks take turns
-/// in round-robin order.
+/// When there is no schedule to follow, the nodes *run freely*. Their clocks then take turns, and each clock advances
+/// by this slice of time per turn.
 const TIME_SLICE: Duration = Duration::from_millis(20);
 
 /// The nodes of a run and their clocks.
 pub(super) struct Clocks {
     /// One host for each clock.
     hosts: Vec<SimulatedHost>,
-    /// For each host, whether it may have work to do at its current time. Such a host is *busy*.
+    /// For each host, whether it may still have work to do before its clock advances.
     is_busy: Vec<bool>,
     /// How much further each host's clock must advance to finish the current slice.
     remaining_time: Vec<Duration>,
@@ -105,8 +106,8 @@ impl Clocks {
         Ok((elapsed, event))
     }
 
-    /// Advances all clocks in turns until a node produces output or `limit` has elapsed. Returns the elapsed time and
-    /// the output event, if any.
+    /// Advances the clocks in round-robin order until a node produces output or `limit` has elapsed. Returns the
+    /// elapsed time and the output event, if any.
     pub(super) fn run_freely(&mut self, limit: Duration) -> Result<(Duration, Option<Event>)> {
         let mut total_elapsed = Duration::ZERO;
         loop {
@@ -131,7 +132,8 @@ impl Clocks {
         }
     }
 
-    /// Converts the node index in `event` from an index on its host to an index in the cluster.
+    /// A host numbers its own nodes from 0. This method replaces that local index in `event` with the node's index in
+    /// the cluster.
     fn with_cluster_node_index(&self, clock: usize, mut event: Event) -> Event {
         if let Event::Line { node, .. } | Event::Exited { node, .. } = &mut event
             && !self.is_shared

@@ -1,7 +1,8 @@
 //! Shrinks (minimizes) a failing schedule, and describes the shrunk schedule step by step.
 //!
-//! A *schedule* is a sequence of steps, such as delivering a message or invoking an operation. A *scenario* is the body
-//! of a test. It receives an `Order`, which is a handle to the schedule to run, and it panics if the run fails.
+//! A *schedule* is a sequence of steps, such as delivering a message or invoking an operation. An `Order` is a handle
+//! to one schedule. A *scenario* is the body of a test: it runs the schedule of a given `Order`, and panics if the run
+//! fails.
 
 use std::any::Any;
 
@@ -51,7 +52,7 @@ pub(super) fn shrink_and_report(
     }
     let replay_command =
         reporter.replay_command_with_env(&format!("EDDY_SCHEDULE={}", to_text(&best_steps)));
-    // Passing a replay command causes this run to be saved.
+    // Run the schedule once more to save it to disk. An `Order` saves its run if it has a replay command.
     let order = Order::new(
         scope,
         Strategy::fixed(best_steps),
@@ -89,8 +90,8 @@ pub(super) fn shrink_schedule(
     let Some(original_attempt) = run_schedule(steps.clone()) else {
         return steps;
     };
-    // Reverse the list so that delta debugging removes the last steps first. Steps after the failure are the most
-    // likely to be unnecessary.
+    // Reverse the list so that delta debugging tries to remove the last steps first. Those steps may come after the
+    // failure, so they are the most likely to be unnecessary.
     let reverse_steps = |steps: Vec<Step>| -> Vec<Step> { steps.into_iter().rev().collect() };
     let try_steps = |steps| match run_schedule(reverse_steps(steps)) {
         Some(failed_attempt)
@@ -199,8 +200,8 @@ fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     text
 }
 
-/// Formats a message body, for example as `vote {"term":3}`. Omits `msg_id` and `in_reply_to`. `step_input` consists of
-/// the sender's index, a space, and the JSON body.
+/// Formats a message body, for example as `vote {"term":3}`. Omits `msg_id` and `in_reply_to`. `step_input` is the
+/// message as the trace records it: the sender's index, a space, and the JSON body.
 fn describe_body(step_input: &str) -> String {
     let body = step_input.split_once(' ').map_or("", |(_, body)| body);
     let text = match serde_json::from_str::<serde_json::Map<String, Json>>(body) {

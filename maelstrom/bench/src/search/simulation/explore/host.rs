@@ -19,7 +19,7 @@ use crate::host::{Event, Host};
 use crate::net::InFlight;
 use crate::simulation::script::Script;
 
-/// How far each step advances the clients' clock, so that the entries of the history get distinct timestamps. By
+/// Each step advances the clients' clock by this much, so that the entries of the history get distinct timestamps. By
 /// default, the clients' clock is separate from the nodes' clocks.
 const STEP_DURATION: Duration = Duration::from_millis(1);
 
@@ -35,7 +35,9 @@ const STEPS_MAX: usize = 400;
 
 /// A host whose nodes run according to a schedule.
 pub(super) struct ScheduledHost {
+    /// The nodes and their clocks. Each clock belongs to an inner host, which runs the nodes that use the clock.
     clocks: Clocks,
+    /// The current time on the clients' clock.
     now: Duration,
     /// The duration of the warm-up, in which the nodes run freely before the first step.
     warm_up: Duration,
@@ -45,11 +47,13 @@ pub(super) struct ScheduledHost {
     is_warmed_up: bool,
     /// Whether the nodes run freely after the last step.
     runs_after_last_step: bool,
+    /// Determines the steps. The schedule begins with the fixed steps in `strategy.prefix`, and `strategy.continuation`
+    /// decides what follows them.
     strategy: Strategy,
-    /// The index of the next step in `strategy.prefix`, the fixed list of steps with which the schedule begins.
+    /// The index of the next step in `strategy.prefix`.
     next_prefix_index: usize,
-    /// The sleep set of partial-order reduction: the steps that need not be taken now, because an equivalent schedule
-    /// is explored separately. Each `Effect` holds a step and what that step affected.
+    /// The *sleep set*, as in partial-order reduction. The search skips these steps for now, because taking one would
+    /// duplicate a schedule that is explored separately. Each `Effect` holds a step and what that step affected.
     sleep_set: Vec<Effect>,
     tracker: StepTracker,
     /// How the schedule ended, or `None` while it is running.
@@ -125,7 +129,7 @@ impl ScheduledHost {
         !self.is_warmed_up
     }
 
-    /// Records the effect of the last step and updates the sleep set. All nodes must be idle.
+    /// Records the effect of the most recent step and updates the sleep set. All nodes must be idle.
     fn close_step(&mut self) {
         let Some(effect) = self.tracker.close_step() else {
             return;
@@ -190,12 +194,13 @@ impl ScheduledHost {
             (Step::Crash(node), _) => return Ok(Event::Crash { node }),
             (Step::Timeout(clock), _) => {
                 let (elapsed, event) = self.clocks.advance(clock, TIMEOUT_STEP_MAX)?;
-                // If the clients share the nodes' clock, this time has passed for them too. Otherwise, the clients'
-                // clock stands still, so their requests do not time out.
+                // If the clients share the nodes' clock, the same time has elapsed for the clients. Otherwise, the
+                // clients' clock stands still, so their requests do not time out.
                 if self.clocks.is_shared() {
                     self.now += elapsed;
                 }
                 return match event {
+                    // The timeout had no visible effect, so a search abandons this schedule.
                     None if matches!(self.strategy.continuation, Continuation::Search { .. }) => {
                         self.abort_run(EndReason::NoOpTimeout)
                     }
@@ -209,7 +214,7 @@ impl ScheduledHost {
         Ok(Event::TimeReached)
     }
 
-    /// Aborts the run, because checking the rest of this schedule would be pointless. `end` is the reason.
+    /// Aborts the run of a schedule that is not worth checking any further, and records the reason.
     fn abort_run(&mut self, end: EndReason) -> Result<Event> {
         self.end = Some(end);
         bail!("the rest of this schedule is not needed")

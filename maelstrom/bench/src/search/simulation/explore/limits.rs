@@ -1,7 +1,8 @@
 //! Limits how many faults an exhaustive search injects into each schedule.
 //!
 //! A *schedule* is a sequence of steps. Ordinary steps deliver messages and invoke operations. *Optional* steps are
-//! faults: crashes, timeouts, and lost or duplicated messages. A step is *enabled* if it can happen next.
+//! faults: crashes, timeouts, and lost or duplicated messages. A step is *enabled* if it can happen next. A *trace* is
+//! the record of an executed schedule.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -9,7 +10,8 @@ use std::sync::Mutex;
 use super::step::{Location, PacketId, Step};
 use super::trace::{EndReason, Trace};
 
-/// The cluster size, the maximum number of optional steps of each kind per schedule, and the search options.
+/// The parameters of a search. The fields from `crashes` to `duplicates` each limit how often that kind of fault may
+/// occur in one schedule.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Limits {
     pub(super) node_count: usize,
@@ -27,8 +29,8 @@ pub(super) struct Limits {
     pub(super) unreduced_steps: usize,
 }
 
-/// The known *idle* states. A node is idle if it is only waiting for messages, so that a timeout has no effect. Each
-/// state is stored as a pair of a `Location`, which identifies the node, and a hash of the node's past events.
+/// The known *idle* states. A node is idle if it is only waiting for messages. A timeout has no effect on an idle node.
+/// Each state is stored as a pair: the node's `Location`, and a hash of the node's past events.
 #[derive(Default)]
 pub(super) struct IdleStates(Mutex<BTreeSet<(Location, u64)>>);
 
@@ -38,7 +40,7 @@ impl IdleStates {
         let last_step = trace
             .executed_steps
             .last()
-            .expect("a schedule ends in a timeout");
+            .expect("the trace ends with a timeout step");
         let state = match last_step.effect.location {
             Location::Everywhere => trace.state_hashes[trace.executed_steps.len() - 1],
             _ => last_step.local_state,
@@ -60,11 +62,11 @@ impl Limits {
     }
 
     /// Returns the alternative steps that the search should try in the state after the first `depth` steps of `trace`.
-    /// The `races` module adds further alternatives, which swap two steps whose order matters.
+    /// The `races` module finds further alternatives by swapping two steps whose order matters.
     ///
-    /// An optional step at a node is tried in two kinds of position: directly before any step at the same node, and at
-    /// the end of the schedule. In any other position, the optional step would commute with the next step, so trying it
-    /// there would find nothing new.
+    /// The search tries an optional step only directly before another step at the same node, or at the end of the
+    /// schedule. In any other position, the optional step would commute with the next step, so trying it there would
+    /// find nothing new.
     pub(super) fn branches(
         &self,
         trace: &Trace,
@@ -75,9 +77,9 @@ impl Limits {
         let explores_all_steps = self.explores_all_steps(depth);
         let next_steps: Vec<Step> = match trace.executed_steps.get(depth) {
             Some(executed_step) if !explores_all_steps => vec![executed_step.effect.step],
-            // Consider every enabled step, either because this depth has no reduction or because the trace ends here. A
-            // trace can end early because the search abandoned it. Other schedules then continue from this state with
-            // each enabled step.
+            // Either partial-order reduction is off at this depth, or the trace ends here. In both cases, any enabled
+            // step may come next. Even if the search abandoned this trace, other schedules can continue from the same
+            // state.
             _ => enabled_steps.to_vec(),
         };
         let is_complete =
@@ -133,7 +135,7 @@ impl Limits {
         nodes: &[usize],
         idle_states: &IdleStates,
     ) -> Vec<Step> {
-        // A shared clock has only one timeout step, which has index 0.
+        // With a shared clock, one timeout affects all nodes. That step is represented as `Step::Timeout(0)`.
         if self.has_shared_clock {
             let is_idle = idle_states.contains(Location::Everywhere, trace.state_hashes[depth]);
             return Vec::from_iter((!is_idle).then_some(Step::Timeout(0)));

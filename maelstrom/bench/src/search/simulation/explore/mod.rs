@@ -52,9 +52,10 @@
 //! If no node or client can tell two schedules apart, only one of them is run. For example, the order of two deliveries
 //! to different nodes does not matter.
 //!
-//! Three aspects of a run are fixed. First, a node runs until it is idle before anything else happens. Second, client
-//! requests and replies arrive immediately. Operations are then as short as possible and overlap less, which makes
-//! anomalies easier to detect. Third, services such as `seq-kv` use a fixed seed to decide how stale their replies are.
+//! The search does not vary three aspects of a run. First, a node runs until it is idle before anything else happens.
+//! Second, client requests and replies arrive immediately. Operations then overlap less, which leaves fewer possible
+//! linearizations and makes anomalies easier to detect. Third, services such as `seq-kv` use a fixed seed to decide how
+//! stale their replies are.
 
 mod clocks;
 mod failure;
@@ -146,9 +147,8 @@ impl Scope {
         self
     }
 
-    /// Allows up to `max_count` timeouts per schedule. A timeout can occur at any point. During a timeout, one node's
-    /// clock advances and its timers fire, until the node sends a message. If a scope allows no timeouts, no timer ever
-    /// fires.
+    /// Allows up to `max_count` timeouts per schedule. A timeout can occur at any point. It advances one node's clock
+    /// and fires that node's timers until the node sends a message. If a scope allows no timeouts, no timer ever fires.
     pub fn timeouts(mut self, max_count: usize) -> Scope {
         self.limits.timeouts = max_count;
         self
@@ -173,8 +173,8 @@ impl Scope {
         self
     }
 
-    /// Sets how long the nodes run freely before the schedule and the first operation begin. The nodes can use this
-    /// time to elect a leader, for example.
+    /// Sets the length of the warm-up, during which the nodes run normally. The nodes can use this time to elect a
+    /// leader, for example. The schedule and the first operation begin afterward.
     pub fn warm_up(self, warm_up: Duration) -> Scope {
         Scope { warm_up, ..self }
     }
@@ -188,8 +188,8 @@ impl Scope {
         }
     }
 
-    /// Applies `enlarge` to the scope if `EDDY_SIM_REPORT` is set, as it is in long test runs such as `make sim`.
-    /// Otherwise returns the scope unchanged.
+    /// Applies `enlarge` to the scope if the environment variable `EDDY_SIM_REPORT` is set, and otherwise returns the
+    /// scope unchanged. `make sim`, which tests more thoroughly than `cargo test`, sets that variable.
     pub fn in_long_runs(self, enlarge: impl FnOnce(Scope) -> Scope) -> Scope {
         match std::env::var_os("EDDY_SIM_REPORT") {
             Some(_) => enlarge(self),
@@ -254,9 +254,11 @@ struct CheckResult {
 }
 
 impl CheckResult {
-    /// Returns whether this run fails in the same way as `other`. The search uses this test when it shrinks a failing
-    /// schedule. Both the anomalies and the verdicts must match. If only the anomalies were compared, an empty run
-    /// (whose verdict is unknown) could be mistaken for a smaller example of the failure.
+    /// Returns whether this run fails in the same way as `other`. The search calls this method when it shrinks a
+    /// failing schedule.
+    ///
+    /// The verdicts must match as well as the anomalies. Otherwise an empty run, whose verdict is unknown, would match
+    /// any failure that has no named anomalies.
     fn fails_like(&self, other: &CheckResult) -> bool {
         // `is_same_failure` also compares the faults that caused each failure. Exhaustive search does not determine
         // those faults, so pass an empty set for each run.
@@ -292,7 +294,7 @@ impl Order {
     }
 }
 
-/// Runs a simulation with the schedule of `order`.
+/// Runs a simulation that follows the schedule `order`.
 pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order) -> Run {
     let (scope, replay_command) = (&order.0.scope, &order.0.replay_command);
     let strategy = order.0.strategy.take();

@@ -1,8 +1,8 @@
-//! Finds the steps of a finished run that could have happened in a different order. A step is one event, such as the
-//! delivery of a message.
+//! Finds the races in a finished run. The exhaustive search uses the races to choose which schedules to explore next. A
+//! schedule is a sequence of *steps*. A step is one event, such as the delivery of a message.
 //!
 //! Two steps race if their order can affect the outcome and no causal chain forces that order. For each race, the
-//! search must also try the reverse order, starting from the state before the earlier step.
+//! search must go back to the state before the earlier step, and try the reverse order.
 //!
 //! To choose the first step of the reversed order, this module follows two papers. One is by Flanagan and Godefroid
 //! ("Dynamic partial-order reduction for model checking software", 2005). The other, which introduces source sets, is
@@ -17,8 +17,8 @@ pub(super) struct ExecutedStep {
     /// The index of the step that made this step possible, if any. For a delivery, that is the step that sent the
     /// message. For an invocation, it is the step that completed the client's previous operation.
     pub(super) enabled_by: Option<usize>,
-    /// A hash of all earlier events at this step's location. For example, the location of a delivery is the receiving
-    /// node.
+    /// The state of this step's location, represented by a hash of all earlier events there. For example, the location
+    /// of a delivery is the receiving node.
     pub(super) local_state: u64,
 }
 
@@ -28,7 +28,7 @@ pub(super) struct Reversal {
     /// The number of steps at the start of the run that stay unchanged.
     pub(super) prefix_len: usize,
     /// The steps that can come first after the prefix (the "initials" of Abdulla et al.). The search needs to explore
-    /// only one of these steps. The first step in the list is always enabled after the prefix.
+    /// only one of these steps. The first step in the list is always enabled (able to run) after the prefix.
     pub(super) initials: Vec<Step>,
 }
 
@@ -60,8 +60,8 @@ fn happens_before(run: &[ExecutedStep]) -> (Vec<Predecessors>, Vec<(usize, usize
     let mut races = Vec::new();
     for (later, executed_step) in run.iter().enumerate() {
         let mut step_predecessors = Predecessors::new(run.len());
-        // Two steps do not race if a chain of other steps already orders them. Iterating backward finds such a chain
-        // before it reaches the earlier step.
+        // Two steps do not race if a chain of other steps already orders them. The loop runs backward, so any such
+        // chain is already known when the loop reaches `earlier`.
         for earlier in (0..later).rev() {
             if step_predecessors.contains(earlier) {
                 continue;
@@ -119,8 +119,8 @@ pub(super) fn causally_grouped(run: &[ExecutedStep]) -> Vec<Step> {
 
 /// Returns the steps that can come first in a schedule in which `later` precedes `earlier`.
 ///
-/// The step `later` is a candidate. So is each step between `earlier` and `later` that does not depend on `earlier`. A
-/// candidate can come first if no other candidate must precede it.
+/// The step `later` is always a candidate. A step between `earlier` and `later` is a candidate if it does not depend on
+/// `earlier`. A candidate can come first if no other candidate must precede it.
 fn initials(
     run: &[ExecutedStep],
     predecessors: &[Predecessors],
@@ -141,8 +141,8 @@ fn initials(
         }
         independent_steps.push(step);
     }
-    // After the reordering, the later step may complete a client operation even though it did not in this run. To be
-    // safe, assume that it does, which can only add dependencies.
+    // In the reversed order, `later` may have a different effect: it may complete a client operation. Assume that it
+    // does. This assumption is safe, because it can only add dependencies.
     let later_effect = Effect {
         completes_operation: true,
         ..run[later].effect
@@ -161,8 +161,8 @@ mod tests {
     use super::super::step::{Location, PacketId, to_text};
     use super::*;
 
-    /// Returns a step that delivers message number `nth` from node 9 to `node`. The message was sent in step
-    /// `enabled_by`. The step's text form is `d9-<node>.<nth>`.
+    /// Returns a step that delivers message number `nth` to `node`. `enabled_by` is the index of the step that sent the
+    /// message. The sender's ID is irrelevant here and is always 9, so the step's text form is `d9-<node>.<nth>`.
     fn arrival(node: usize, nth: usize, enabled_by: Option<usize>) -> ExecutedStep {
         let packet = PacketId {
             src: 9,
@@ -201,7 +201,7 @@ mod tests {
     fn arrivals_at_one_node_race_unless_causally_ordered() {
         let run = [arrival(0, 0, None), arrival(0, 1, None)];
         assert_eq!(race_reversals(&run), [(0, vec!["d9-0.1".to_owned()])]);
-        // Each step here sends the message of the next step, so the two arrivals at node 0 are causally ordered.
+        // Each step here enables the next step, so the two arrivals at node 0 are causally ordered.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, Some(0)),
@@ -227,8 +227,8 @@ mod tests {
 
     #[test]
     fn reversal_starts_with_the_enabling_step() {
-        // The two arrivals at node 0 race. Node 1 sends the second of those messages, so the reversal must start with
-        // the arrival at node 1.
+        // Steps 0 and 2 race, because both are arrivals at node 0. Step 1 enables step 2, so the reversal must start
+        // with step 1.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, None),

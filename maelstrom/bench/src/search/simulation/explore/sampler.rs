@@ -21,25 +21,27 @@ pub enum Sampling {
     Uniform,
     /// Groups the steps into *causal chains*, in which each step enables the next one. Each chain gets a random
     /// priority, and the chain with the highest priority runs. At a few random points in the schedule, called *change
-    /// points*, that chain is demoted to the lowest priority. A few change points are enough to expose most bugs.
+    /// points*, the running chain is demoted to the lowest priority. A few change points are enough to expose most
+    /// bugs.
     ///
     /// See Ozkan et al., "Randomized testing of distributed systems with probabilistic guarantees" (2018), which builds
     /// on probabilistic concurrency testing (Burckhardt et al., 2010).
     Priorities,
-    /// Gives each step a random priority, and chooses the step with the highest priority. A waiting step gets a new
-    /// priority whenever another step happens at the same node. This is partial order sampling (Yuan, Yang and Gu,
+    /// Gives each step a random priority, and chooses the step with the highest priority. Whenever a step runs, the
+    /// other enabled steps at the same node get new priorities. This is partial order sampling (Yuan, Yang and Gu,
     /// 2018).
     #[default]
     PartialOrder,
 }
 
-/// The maximum number of change points in a schedule, for `Sampling::Priorities`.
+/// The maximum number of change points that `Sampling::Priorities` uses in one schedule.
 const CHANGE_POINTS_MAX: usize = 3;
 
 /// All change points lie within this many steps from the start of the schedule.
 const CHANGE_POINT_RANGE: usize = 40;
 
-/// The probability of choosing each kind of optional step, such as a crash, until the limit for that kind is reached.
+/// The probability that the next step is an optional step of a given kind, such as a crash. It applies until the limit
+/// for that kind is reached.
 const OPTIONAL_STEP_PROBABILITY: f64 = 0.05;
 
 /// Samples the steps of one schedule.
@@ -63,7 +65,8 @@ enum PriorityKey {
     Step(Step),
 }
 
-/// An enabled step, paired with the schedule index of the earlier step that enabled it, if there is such a step.
+/// A pair `(step, enabled_by)`. If an earlier step enabled `step`, then `enabled_by` is the index of that earlier step
+/// in the schedule.
 pub(super) type EnabledStep = (Step, Option<usize>);
 
 impl Sampler {
@@ -104,9 +107,9 @@ impl Sampler {
         chosen_step.0
     }
 
-    /// Returns the ID of the causal chain that a step would belong to if it ran next. The step extends the chain of the
-    /// step that enabled it, provided that this earlier step is still the last in its chain. Otherwise, the step starts
-    /// a new chain. A chain's ID is the position of its first step in the schedule, counting from 1.
+    /// Returns the ID of the causal chain that a step would belong to if it ran next. If the step was enabled by the
+    /// last step of a chain, it extends that chain. Otherwise, it starts a new chain. A chain's ID is the position of
+    /// its first step in the schedule, counting from 1.
     fn chain_of(&self, (_, enabled_by): EnabledStep) -> usize {
         let chain = enabled_by.map(|step| (step, self.step_chains[step]));
         let is_chain_end =
@@ -121,8 +124,7 @@ impl Sampler {
         loop {
             let mut best_candidate: Option<(f64, EnabledStep, PriorityKey)> = None;
             for &step in enabled_steps {
-                // A step that would start a new chain has no chain yet, so its priority is stored under the step
-                // itself.
+                // If the step would start a new chain, that chain does not exist yet. Use the step itself as the key.
                 let key = match self.chain_of(step) {
                     chain if chain <= self.step_chains.len() => PriorityKey::Chain(chain),
                     _ => PriorityKey::Step(step.0),
@@ -163,9 +165,10 @@ impl Sampler {
         let candidates = enabled_steps.iter().map(|step| (priority(step), *step));
         let best_candidate = candidates.max_by(|(a, _), (b, _)| a.total_cmp(b));
         let (_, chosen_step) = best_candidate.expect("some step is possible");
+        // The second argument is `has_shared_clock`, which affects only the location of a timeout.
         let location_of = |step: Step| step.location(nodes, false);
-        // Steps at the same location as the chosen step (usually a node) must get new priorities, so remove their old
-        // ones.
+        // A step's *location* is where it takes effect, usually a node. Remove the priorities of all steps at the
+        // chosen step's location, so that they get new priorities next time.
         self.priorities.retain(|key, _| match key {
             PriorityKey::Step(step) => location_of(*step) != location_of(chosen_step.0),
             PriorityKey::Chain(_) => true,
@@ -203,7 +206,8 @@ impl Sampler {
     }
 
     /// Decides at random whether to take an optional step of one kind now, and returns `true` if so. `budget` selects
-    /// the counter of remaining steps of that kind. The counter must be positive, and taking the step decrements it.
+    /// the number of such steps that are still allowed. Taking a step decrements that number. If it is already zero,
+    /// this method returns `false`.
     fn try_spend_budget(&mut self, budget: fn(&mut Limits) -> &mut usize) -> bool {
         let budget = budget(&mut self.limits);
         let should_take = *budget > 0 && self.rng.random_bool(OPTIONAL_STEP_PROBABILITY);

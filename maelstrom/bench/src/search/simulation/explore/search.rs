@@ -1,8 +1,8 @@
 //! Searches the possible schedules of a test, using all cores.
 //!
-//! A *schedule* is one ordering of a run's steps, such as message deliveries and crashes. An `Order` is a handle to one
-//! schedule. A *scope* limits the faults that a schedule may contain. The *scenario* is the body of the test, and runs
-//! once per schedule.
+//! A *schedule* is one ordering of a run's steps, such as message deliveries and crashes. A *scope* limits the faults
+//! that a schedule may contain. The *scenario* is the body of the test, and runs once per schedule. The scenario
+//! receives its schedule as a value of type `Order`.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -23,8 +23,8 @@ use crate::simulation::scenario::{NONDETERMINISM_HINT, ScenarioReporter};
 use crate::simulation::seeds::number_from_env;
 use crate::simulation::shard::Shard;
 
-/// A search can be split into shards, which run on separate machines. A schedule is assigned to a shard by hashing this
-/// many of its initial steps.
+/// A search can be split into shards, which run on separate machines. The hash of a schedule's first few steps
+/// determines its shard. This is the number of steps that are hashed.
 const SHARD_PREFIX_STEPS: usize = 3;
 
 /// Runs a scenario once for every schedule in a scope. The runs are spread over all cores.
@@ -34,8 +34,8 @@ const SHARD_PREFIX_STEPS: usize = 3;
 /// clocks.
 ///
 /// The search stops at the first schedule for which the scenario panics. That schedule is shrunk, printed step by step,
-/// and saved. To replay it, set the environment variable `EDDY_SCHEDULE`. To run only part of the search, set
-/// `EDDY_SHARD`: for example, `3/16` selects shard 3 of 16.
+/// and saved. To replay the schedule, put its steps in the environment variable `EDDY_SCHEDULE`. To run only part of
+/// the search, set `EDDY_SHARD`: for example, `3/16` selects shard 3 of 16.
 ///
 /// # Panics
 ///
@@ -44,8 +44,8 @@ pub fn explore(scope: &Scope, scenario: impl Fn(&Order) + Sync) -> Explored {
     search(scope, vec![Job::Exhaustive(None)], scenario)
 }
 
-/// Runs a scenario for `count` random schedules. Use this if the scope is too large for [`explore`]. Failures are
-/// reported as in `explore`. The environment variable `EDDY_SCHEDULES` overrides `count`.
+/// Runs a scenario for `count` random schedules. Use this if the scope is too large for [`explore`]. This function
+/// reports failures in the same way as `explore`. The environment variable `EDDY_SCHEDULES` overrides `count`.
 ///
 /// # Panics
 ///
@@ -113,8 +113,8 @@ fn replay_schedule(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) ->
 
 /// A schedule to run.
 enum Job {
-    /// A schedule in the exhaustive search. The `Task` specifies the steps with which the schedule must begin. It is
-    /// `None` for the first schedule, which may begin with any steps.
+    /// A schedule in the exhaustive search. The `Task` specifies the steps with which the schedule must begin. The
+    /// search's first schedule has no `Task`, and may begin with any steps.
     Exhaustive(Option<Task>),
     /// A random schedule. The number is its seed.
     Sampled(Sampling, u64),
@@ -174,7 +174,7 @@ impl State {
         Explored {
             schedules: self.fingerprints.len() as u64,
             runs: self.runs,
-            // These schedules were still queued when the search ended.
+            // The *open* schedules are those that were still queued when the search ended.
             open: self.jobs.len() as u64,
             endless: self.too_long_count,
         }
@@ -252,7 +252,7 @@ impl<'a> Search<'a> {
             return self.record_failure(steps, Box::new(text));
         }
         match trace.end {
-            // A timeout had no effect. Remember that the node is idle in this state.
+            // A timeout had no effect, so the node is idle: it is only waiting for messages. Record this state as idle.
             Some(EndReason::NoOpTimeout) => self.idle_states.record(&trace),
             None | Some(EndReason::Complete) => {
                 if let Some(panic) = panic {

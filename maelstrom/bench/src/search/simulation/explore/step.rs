@@ -10,13 +10,13 @@ use std::str::FromStr;
 /// One event in a schedule, together with its immediate consequences, such as the reply to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Step {
-    /// The client thread with this index invokes its next operation, and the request arrives.
+    /// The client thread with this index invokes its next operation, and the request reaches the thread's node.
     Invoke(usize),
-    /// A message arrives.
+    /// A packet arrives.
     Deliver(PacketId),
-    /// A copy of a message arrives, and the original stays in flight.
+    /// A copy of a packet arrives, and the original stays in flight.
     Copy(PacketId),
-    /// A message is lost.
+    /// A packet is lost.
     Drop(PacketId),
     /// The clock of the node with this index advances until some node produces output. If all nodes share one clock,
     /// the index is 0.
@@ -25,8 +25,8 @@ pub(super) enum Step {
     Crash(usize),
 }
 
-/// Identifies a packet. `nth` counts the earlier packets that the same sender sent to the same receiver. The ID
-/// therefore does not depend on events elsewhere in the cluster.
+/// Identifies a packet. `nth` is the number of earlier packets from `src` to `dest`. Packets are numbered per link so
+/// that an ID does not depend on events elsewhere in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) struct PacketId {
     pub(super) src: usize,
@@ -41,9 +41,9 @@ pub(super) enum Location {
     Node(usize),
     /// At a built-in service. All services count as one location, because they share a random number generator.
     Services,
-    /// At all nodes, when time passes on their shared clock.
+    /// At all nodes. This is the location of a `Timeout` step if the nodes share one clock.
     Everywhere,
-    /// Only in the network, when a message is lost.
+    /// Only in the network. This is the location of a `Drop` step.
     Network,
 }
 
@@ -89,10 +89,9 @@ impl Step {
 }
 
 impl Effect {
-    /// Returns whether two steps are dependent, which means that their order can matter. Steps are dependent if they
-    /// happen at the same location or act on the same packet. They are also dependent if one step completes a client
-    /// operation and the other step invokes an operation, because the history records the real-time order of
-    /// operations.
+    /// Returns whether two steps are dependent, which means that their order can matter. Steps are dependent if their
+    /// locations overlap, or if they act on the same packet. They are also dependent if one of them completes a client
+    /// operation and the other is an `Invoke`, because the history records the real-time order of operations.
     pub(super) fn depends_on(&self, other: &Effect) -> bool {
         let is_same_location =
             self.location == other.location && self.location != Location::Network;

@@ -1,8 +1,8 @@
 //! Tests the exhaustive search over schedules. Partial-order reduction must preserve every outcome that clients can
 //! observe, and a failing schedule must shrink to its essential steps.
 //!
-//! A *schedule* is one possible order of a run's events, and the type `Order` represents it. A *scope* limits the
-//! faults that a schedule may contain.
+//! A *schedule* is one possible order of a run's events, and has the type `Order`. A *scope* limits the faults that a
+//! schedule may contain.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -16,8 +16,9 @@ use crate::generator::Invocation;
 use crate::history::{Kind, Process};
 use crate::workload;
 
-/// A node with a local register. It forwards each write to all peers. For each read, it also queries its first peer and
-/// waits for the reply. The node is deliberately incorrect, so that different schedules give different results.
+/// A node that holds one register, and forwards each write to all peers. To serve a read, the node queries its first
+/// peer and combines that peer's value with its own. The node is deliberately incorrect, so that different schedules
+/// give different results.
 #[derive(Default)]
 struct Gossip {
     value: RefCell<u64>,
@@ -50,6 +51,7 @@ impl Node for Gossip {
                     Some(first_peer) => cx.call(&first_peer, &json!({ "type": "ask" })).await,
                     None => Ok(json!({})),
                 };
+                // The value 999 stands for a failed call to the peer.
                 let peer_value =
                     peer_reply.map_or(999, |reply| reply["value"].as_u64().unwrap_or_default());
                 let own_value = *self.value.borrow();
@@ -59,7 +61,7 @@ impl Node for Gossip {
     }
 }
 
-/// Describes what the clients observed: the result of each operation, and which operations had completed before it
+/// Describes what the clients observed: for each operation, its result and the operations that completed before it
 /// began.
 fn observations(run: &Run) -> String {
     let mut completed_ops = BTreeSet::new();
@@ -91,8 +93,8 @@ fn observations(run: &Run) -> String {
 /// Explores all schedules in `scope`. Returns the statistics of the search, and the distinct outcomes that clients
 /// observed.
 ///
-/// `nodes` is the number of nodes. `clients` has one pair per client: the index of the node that it talks to, and its
-/// operations.
+/// `uses_reduction` turns on partial-order reduction. `nodes` is the number of nodes. `clients` has one pair
+/// `(node, operations)` per client, where `node` is the index of the node that the client talks to.
 fn outcomes(
     scope: &Scope,
     uses_reduction: bool,
@@ -141,6 +143,7 @@ fn partial_order_reduction_preserves_all_outcomes() {
         let (full_search, expected) = outcomes(&scope, false, nodes_and_clients);
         let (reduced_search, actual) = outcomes(&scope, true, nodes_and_clients);
         assert_eq!(actual, expected, "{scope:?}");
+        // `schedules` counts only distinguishable schedules, whereas `runs` also counts redundant attempts.
         assert_eq!(reduced_search.schedules, full_search.schedules, "{scope:?}");
         assert!(
             reduced_search.runs < full_search.runs,
@@ -175,8 +178,8 @@ impl Node for SendsOnce {
 
 #[test]
 fn safety_and_validity_failures_shrink_to_the_same_schedule() {
-    // The four steps are: client 1 adds its element (`b1`), n1's message reaches n0 (`d1-0.0`), client 0 adds its
-    // element (`b0`), and n0's message to n1 is lost (`x0-1.0`).
+    // The failing schedule has four steps. Client 1 adds its element (`b1`), and n1's message reaches n0 (`d1-0.0`).
+    // Then client 0 adds its element (`b0`), and n0's message to n1 is lost (`x0-1.0`).
     let steps = step::from_text("b1,d1-0.0,b0,x0-1.0").unwrap();
     let assertions: [fn(&Run); 2] = [Run::assert_safe, Run::assert_valid];
     for assertion in assertions {

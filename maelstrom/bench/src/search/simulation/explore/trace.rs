@@ -1,8 +1,9 @@
-//! Defines `Strategy`, which says how to build a schedule, and `Trace`, which records the schedule's execution.
+//! Types for searching through a cluster's possible schedules. A `Strategy` says how to build one schedule, and a
+//! `Trace` records how that schedule ran.
 //!
 //! A *schedule* is a sequence of steps, such as delivering a message or invoking an operation. A step is *enabled* if
-//! it can happen next. The *sleep set* of a state holds the steps that the search can skip in that state. Taking such a
-//! step would only lead to schedules that are equivalent to ones that the search explores elsewhere.
+//! it can happen next. The *sleep set* of a state holds the steps that the search can skip in that state. Skipping such
+//! a step is safe, because the search covers equivalent schedules in another branch.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +25,8 @@ pub(super) struct Strategy {
 pub(super) enum Continuation {
     /// Takes steps that are enabled and not in the sleep set.
     Search {
-        /// The sleep set just before the last step of the prefix. Each `Effect` holds a step, and the properties that
-        /// determine which other steps commute with it.
+        /// The sleep set just before the last step of the prefix. Each `Effect` holds one step, along with the
+        /// information needed to decide whether two steps commute.
         sleep_set: Vec<Effect>,
     },
     /// Stops after the prefix. If a step of the prefix is not enabled, that step is skipped.
@@ -41,12 +42,12 @@ pub(super) enum EndReason {
     Complete,
     /// Every enabled step is in the sleep set, so any continuation would be equivalent to another schedule.
     SleepSetBlocked,
-    /// A timeout step advanced a node's clock, but the node produced no output.
+    /// The last step advanced a node's clock to trigger a timeout, but the node produced no output.
     NoOpTimeout,
     /// The schedule reached the maximum number of steps.
     TooLong,
-    /// The nodes behaved differently than in an earlier run. This step of the prefix was enabled in that run, but is
-    /// not enabled now.
+    /// The nodes behaved differently than in an earlier run. The variant holds a step of the prefix that was enabled in
+    /// the earlier run, but is not enabled now.
     Diverged(Step),
 }
 
@@ -58,8 +59,8 @@ pub(super) struct Trace {
     /// The number of client threads.
     pub(super) thread_count: usize,
     pub(super) executed_steps: Vec<ExecutedStep>,
-    /// For each step, a description of its input. For example, the input of a delivery is the message's sender and
-    /// body.
+    /// For each step, a description of its input. For example, if a step delivers a message, its input is the message's
+    /// sender and body.
     pub(super) input_descriptions: Vec<String>,
     /// For each step, the client operations that it invoked or completed.
     pub(super) operations: Vec<Vec<Operation>>,
@@ -73,8 +74,7 @@ pub(super) struct Trace {
     pub(super) end: Option<EndReason>,
     /// A hash of the schedule. Two schedules have the same hash if no node or client can distinguish them.
     pub(super) fingerprint: u64,
-    /// A hash of the final state of each location. A *location* is a place where steps take effect, such as one node or
-    /// the group of built-in services.
+    /// A hash of the final state of each location. A *location* is a place where steps take effect, such as a node.
     pub(super) local_state_hashes: BTreeMap<Location, u64>,
 }
 

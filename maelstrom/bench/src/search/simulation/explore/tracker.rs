@@ -20,10 +20,12 @@ use crate::simulation::script::{Script, is_completion};
 pub(super) struct StepTracker {
     /// The operations that the clients execute.
     pub(super) script: Script,
-    /// A handle to the network's undelivered messages.
+    /// A handle to the network's queue of undelivered messages.
     pub(super) in_flight: InFlight,
-    /// This tracker's record of the undelivered messages, keyed by the sequence number that the network assigned.
+    /// A copy of the messages in `in_flight`, with extra details. Each key is the sequence number that the network
+    /// assigned to the message.
     pending_messages: BTreeMap<u64, PendingMessage>,
+    /// The sequence number of the next message to copy from `in_flight`.
     next_message_number: u64,
     /// The number of messages sent so far, by sender and receiver.
     sent_counts: BTreeMap<(usize, usize), usize>,
@@ -33,7 +35,7 @@ pub(super) struct StepTracker {
     local_states: BTreeMap<Location, u64>,
     /// A hash of the operations that have completed.
     completions_hash: u64,
-    /// Whether a step has started and its effect has not been recorded yet.
+    /// Whether `open_step` has started a step that `close_step` has not finished yet.
     is_step_open: bool,
     /// The record of the schedule so far.
     pub(super) trace: Trace,
@@ -68,7 +70,7 @@ impl StepTracker {
         }
     }
 
-    /// Adds the final state to the trace, and returns the trace. The trace's fingerprint is a hash of the schedule.
+    /// Finishes the trace and returns it. The trace's `fingerprint` is a hash that identifies the schedule.
     pub(super) fn into_trace(mut self) -> Trace {
         let global_state = self.local_state(Location::Everywhere);
         self.trace.state_hashes.push(global_state);
@@ -116,7 +118,8 @@ impl StepTracker {
                     .completions_hash
                     .wrapping_add(stable_hash_with(thread as u64, b"ended"));
             } else {
-                // This entry is an invocation. The fingerprint records which operations completed before it.
+                // This history entry is an invocation. Make the fingerprint depend on which operations have completed
+                // so far.
                 let invocation_hash =
                     stable_hash_with(thread as u64, &self.completions_hash.to_le_bytes());
                 self.trace.fingerprint = self.trace.fingerprint.wrapping_add(invocation_hash);
@@ -126,8 +129,8 @@ impl StepTracker {
         Some(self.trace.executed_steps[last_step].effect)
     }
 
-    /// Returns the enabled deliveries and invocations, each with the index of the step that enabled it. Faults are not
-    /// included, because they are optional. A delivery or an invocation must happen eventually.
+    /// Returns the enabled deliveries and invocations, each with the index of the step that enabled it. These steps
+    /// must happen eventually. Faults are optional, so they are not included.
     pub(super) fn enabled_steps(&self) -> Vec<EnabledStep> {
         let deliveries = self.pending_messages.values();
         let deliveries = deliveries.map(|entry| (Step::Deliver(entry.packet), entry.sending_step));
@@ -152,8 +155,8 @@ impl StepTracker {
         }
     }
 
-    /// Records a step that is about to run. Also records a description of the step's input, such as the operation or
-    /// the message. `has_shared_clock` is true if all nodes share one clock, so that a timeout affects every node.
+    /// Records a step that is about to run, and a description of the step's input (such as an operation or a message).
+    /// If `has_shared_clock` is true, all nodes share one clock, so a timeout affects every node.
     ///
     /// Returns the sequence number of the message that the step acts on, if there is one.
     pub(super) fn open_step(&mut self, step: Step, has_shared_clock: bool) -> Option<u64> {

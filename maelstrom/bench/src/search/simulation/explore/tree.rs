@@ -1,5 +1,5 @@
-//! A tree of states, which stores the schedules that the exhaustive search has yet to run. A schedule is a sequence of
-//! steps, such as message deliveries.
+//! The tree of states that the exhaustive search builds. Each path from the root is a *schedule*: a sequence of steps,
+//! such as message deliveries. A schedule that has not run yet is *pending*.
 //!
 //! Schedules with a common prefix share the states of that prefix. A state is freed once no pending schedule passes
 //! through it, so the tree needs little memory regardless of the number of schedules.
@@ -29,7 +29,8 @@ struct Branch {
     effect: Option<Effect>,
 }
 
-/// A pending schedule. It begins with the steps that lead to `state`, followed by one of that state's branches.
+/// The task of running one pending schedule. The schedule takes the steps that lead to `state`, and then takes the
+/// branch with index `branch`.
 pub(super) struct Task {
     state: Arc<State>,
     branch: usize,
@@ -86,13 +87,14 @@ impl Task {
         self.state.steps().len() + 1
     }
 
-    /// Returns the instructions for running this schedule: its fixed first steps, and the sleep set to continue with.
+    /// Returns the instructions for running this schedule. They consist of a fixed prefix of steps, and the sleep set
+    /// that applies after the prefix.
     pub(super) fn strategy(&self, limits: &Limits) -> Strategy {
         let branches = self.state.lock_branches();
         let mut prefix = self.state.steps();
         prefix.push(branches[self.branch].step);
-        // Add the earlier branches of this state to the sleep set. Other schedules explore those branches. Taking such
-        // a branch later would reach nothing new, as long as it commutes with all steps in between.
+        // Add the earlier branches of this state to the sleep set, because other schedules explore them. Postponing
+        // such a step leads to no new state, as long as the step commutes with every step that runs in the meantime.
         let earlier_branches = branches[..self.branch].iter();
         let earlier_effects = earlier_branches.filter_map(|branch| branch.effect);
         let sleep_set = if limits.uses_reduction {
@@ -115,7 +117,7 @@ impl Task {
 
 /// Adds an executed schedule to the tree, and returns the new schedules that branch off from it. `task` is the pending
 /// schedule that was run, or `None` for the very first run. `trace` is the record of that run. `idle_states` holds the
-/// node states in which a timeout is known to have no effect.
+/// known states in which a node only waits for messages, so that a timeout has no effect.
 pub(super) fn extend_tree(
     task: Option<&Task>,
     trace: &Trace,
@@ -136,8 +138,8 @@ pub(super) fn extend_tree(
             branch,
         }));
     };
-    // Add branches to the state where this schedule branched off, and to all later states. Earlier states already have
-    // their branches, and gain new ones only through races.
+    // Add branches to the state where this schedule branched off, and to all later states. Earlier states got their
+    // branches from earlier schedules. Only the second loop below can add more branches to those states.
     for depth in first_new_depth.saturating_sub(1)..states.len() {
         let enabled_steps = depth
             .checked_sub(first_new_depth)
@@ -147,8 +149,9 @@ pub(super) fn extend_tree(
             add_task(depth, step);
         }
     }
-    // A *race* is a pair of steps whose order can matter. For each race, also try the opposite order. `initials` lists
-    // the steps with which the reversed order can begin after the prefix. Exploring one of those steps is enough.
+    // A *race* is a pair of steps whose order can matter. For each race, also try the opposite order. The reversed
+    // schedule shares its first `prefix_len` steps with this schedule, and `initials` lists the candidates for its next
+    // step. Exploring one candidate is enough.
     for Reversal {
         prefix_len,
         initials,

@@ -1,10 +1,10 @@
 //! Searches for a smaller failing run. This module decides which reductions are tried, and in which order.
 //!
 //! A *reduction* lists the parts of the run to keep. A *trial* replays the run with one reduction. A reduction's
-//! `variation` is a salt that changes the nodes' random numbers.
+//! `variation` field is a salt that changes the nodes' random numbers.
 //!
 //! The *witnesses* are the operations that demonstrate the failure. An *excerpt* is a reduction that keeps only the
-//! witnesses, a few earlier writes, and the faults that were active at the time.
+//! witnesses, a few earlier writes, and the faults that were active during those operations.
 //!
 //! The *adversary* is a nemesis that watches the run to choose its *moves*, which are faults and requests. An *attack*
 //! is the adversary's sequence of moves. The adversary groups its moves into *rounds*.
@@ -25,21 +25,23 @@ use crate::simulation::reduction::Reduction;
 use crate::simulation::smaller_attack::RecordedAttack;
 use crate::simulation::{Run, is_same_failure};
 
-/// The maximum number of passes, each of which tries all kinds of reduction. One pass may enable further reductions in
-/// the next pass.
+/// The maximum number of passes. Each pass tries every kind of reduction, and may enable further reductions in the next
+/// pass.
 const PASSES_MAX: usize = 3;
 
 /// The search shrinks an attack by trying random subsets of its moves. It gives up after this many consecutive trials
-/// without an improvement. If one trial in twenty reproduces the failure, 60 trials are still likely to find it.
+/// without an improvement. Even if only one subset in twenty reproduces the failure, 60 trials are likely to find such
+/// a subset.
 const ATTACK_MISSES_MAX: u64 = 60;
 
 /// The maximum number of trials that keep the whole attack but remove the workload's requests. Each of these trials
-/// costs about as much as the original run, and the default budget is 60 times that cost.
+/// costs about as much as the original run. The default budget pays for 60 such runs, so these trials take at most a
+/// quarter of the budget.
 const TRIALS_WITHOUT_WORKLOAD_MAX: u64 = 15;
 
 /// The maximum number of trials with random subsets of an attack's moves. The budget alone does not bound the search
-/// time, because the budget counts only messages and operations. A short run uses little of the budget, and spends most
-/// of its time starting processes.
+/// time, because the budget counts only messages and operations. A short run uses little of the budget, but still needs
+/// time to start its processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
 /// The result of shrinking a run.
@@ -52,7 +54,10 @@ pub struct Shrunk {
 }
 
 /// Shrinks a failing run. `replay` must execute the run deterministically with a given reduction. The search begins at
-/// `initial_reduction`. To let the search remove scheduled commands, list them explicitly in `initial_reduction`.
+/// `initial_reduction`.
+///
+/// A *command* is a request or a fault that the user scheduled for a specific time. The search can remove commands only
+/// if `initial_reduction` lists them explicitly.
 ///
 /// `budget` limits the total cost of the trials, as in [`shrink`](super::shrink()). It is a multiple of the original
 /// run's cost. The cost of a run is its number of messages and operations.
@@ -138,8 +143,8 @@ impl Search<'_> {
         );
     }
 
-    /// Runs a pass that leaves the adversary's attack unchanged. This pass does not try excerpts or remove faults on
-    /// individual messages, because both would disturb the attack's timing.
+    /// Runs a pass that leaves the adversary's attack unchanged. To preserve the attack's timing, this pass tries no
+    /// excerpts, and keeps all faults that affect individual messages.
     fn run_pass_with_fixed_attack(&mut self) {
         self.reduce_list(|reduction| &mut reduction.faults, |counts| counts.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
@@ -210,8 +215,8 @@ impl Search<'_> {
                 candidate.nodes = Some(3);
                 candidate.clients = Some(3 * (self.best_summary.clients / self.best_summary.nodes));
             }
-            // Keep the candidate only if the whole run is smaller. With different random numbers, an attack with fewer
-            // moves can still send more requests.
+            // Keep the candidate only if the whole run is smaller. Fewer moves do not guarantee a smaller run, because
+            // different random numbers can lead to more requests.
             let size_before = self.best_summary.size();
             if self.try_candidate_if(candidate, |summary| summary.size() < size_before) {
                 misses = 0;
@@ -303,9 +308,9 @@ impl Search<'_> {
         false
     }
 
-    /// Removes unused entries from the best reduction's `pinned` list. The list holds an excerpt's operations, but the
-    /// search may since have deselected some of them. A shorter list gives a shorter *replay token*, which is the text
-    /// form of a reduction.
+    /// Removes unused entries from `best_reduction.pinned`, which lists the operations of an excerpt. An entry is
+    /// unused if a later trial removed it from `best_reduction.operations`. A shorter list gives a shorter *replay
+    /// token*, which is the text form of a reduction.
     fn prune_pinned_operations(&mut self) {
         let mut candidate = self.best_reduction.clone();
         let mut indices = 0..;
@@ -337,8 +342,7 @@ impl Search<'_> {
 
     fn reduce_nodes(&mut self) {
         let min_nodes = match &self.best_summary {
-            // The test injects faults with its own scripts. These scripts refer to nodes by index, so no node can be
-            // removed.
+            // A test's custom fault scripts refer to nodes by index, so no node can be removed.
             summary if summary.has_fault_scripts => usize::MAX,
             // After a kill, a correct node may need a peer to recover its state.
             summary if summary.has_kills => 2,
@@ -408,7 +412,7 @@ struct TrialSummary {
     /// The adversary's moves, if the run failed and had an adversary.
     attack: Option<RecordedAttack>,
     /// How many workload operations, faults and message faults the run had. A message fault affects a single message,
-    /// for example by dropping it. A reduction selects a subset of each kind.
+    /// for example by dropping it. Each of these items is a *decision*, which a reduction can keep or remove.
     decision_counts: DecisionCounts,
     /// The total number of operations that the clients invoked.
     operation_count: usize,
@@ -425,7 +429,7 @@ struct TrialSummary {
 }
 
 impl TrialSummary {
-    /// Returns a score that estimates how hard the run is for a person to follow.
+    /// Returns the size of the run as a weighted sum, which estimates how hard the run is for a person to follow.
     fn size(&self) -> usize {
         let moves = self.attack.as_ref().map_or(0, RecordedAttack::move_count);
         2 * self.operation_count + moves + self.nodes

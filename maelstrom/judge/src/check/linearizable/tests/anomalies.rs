@@ -1,8 +1,8 @@
-//! Tests that the linearizability checker detects each anomaly, and accepts a similar valid
-//! history.
+//! Tests that the linearizability checker detects each kind of anomaly, and that it accepts similar
+//! histories that are valid.
 //!
 //! Each line of a history holds a process, an entry type, a function and an optional value, as in
-//! `0 invoke write 1`. The lines are 1 ms apart.
+//! `0 invoke write 1`. Each entry occurs 1 ms after the previous one.
 //!
 //! An operation is *unanswered* if it ends in `info` or has no completion. Such an operation may
 //! take effect at any time after its invocation, or never.
@@ -269,7 +269,7 @@ fn read_of_unwritten_value_is_detected() {
     );
 }
 
-/// By default, as in Maelstrom, a read that returns `nil` is valid whatever the register holds.
+/// By default, as in Maelstrom, a read that returns `nil` is always valid.
 #[test]
 fn nil_read_matches_any_state() {
     assert_valid(

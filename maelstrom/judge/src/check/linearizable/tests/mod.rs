@@ -1,5 +1,6 @@
-//! Tests of the linearizability checker. This module tests the results format and large histories.
-//! The submodules test known anomalies, and compare the checker with an independent implementation.
+//! Tests of the linearizability checker. This module tests the output format and the handling of
+//! large histories. The submodules test known anomalies, and compare the checker with an
+//! independent implementation.
 //!
 //! An operation is *unanswered* if its client got no reply, so it may or may not have taken effect.
 
@@ -225,10 +226,10 @@ fn unanswered_writes_take_effect_at_most_once() {
     );
 }
 
-/// This history has so many unanswered operations that neither of the checker's exact searches
-/// (depth-first and breadth-first) finishes. Only a relaxed breadth-first search reaches a verdict.
-/// That search picks one register value. Each unanswered operation that sets this value may take
-/// effect at most once, and all other unanswered operations may take effect any number of times.
+/// This history has too many unanswered operations for the checker's exact searches. The verdict
+/// comes from a cheaper, relaxed search that considers one register value at a time. If *n*
+/// unanswered operations set that value, the relaxed search lets them take effect at most *n* times
+/// in total. It lets all other unanswered operations repeat freely.
 #[test]
 fn value_reappearing_too_often_is_detected_among_many_unanswered_cas() {
     const VALUES: u32 = 20;
@@ -237,8 +238,8 @@ fn value_reappearing_too_often_is_detected_among_many_unanswered_cas() {
     let cas_invocations = pairs
         .zip(0..)
         .map(|((from, to), process)| format!("{process} invoke cas [{from} {to}]"));
-    // The reads require the register to become 0 twenty times, but only 19 `cas` operations set it
-    // to 0.
+    // The reads show that the register changes to 0 on 20 occasions, but only 19 `cas` operations
+    // set it to 0.
     let read_values = (0..VALUES).flat_map(|i| [0, 1 + i % 3, 4 + i % 7]);
     let reads = read_values.map(|value| format!("1000 invoke read\n1000 ok read {value}"));
     let initial_write = ["1000 invoke write 19\n1000 ok write 19".to_owned()].into_iter();

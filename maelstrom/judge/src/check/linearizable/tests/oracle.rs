@@ -48,9 +48,9 @@ pub(super) fn is_linearizable(calls: &[Call]) -> bool {
     can_order_remaining(calls, 0, INITIAL_SYMBOL, &mut BTreeSet::new())
 }
 
-/// Returns whether the remaining calls can be ordered if the register currently holds `value`.
-/// `done` is the bit set of the calls that are already ordered. `dead_ends` caches the pairs of
-/// `done` and `value` that have failed.
+/// Returns whether the remaining calls have a valid order. `done` is a bit mask of the calls that
+/// are already ordered, and `value` is the register's value after those calls. `dead_ends` caches
+/// the `(done, value)` pairs for which the result is `false`.
 fn can_order_remaining(
     calls: &[Call],
     done: u64,
@@ -133,13 +133,14 @@ fn verdict_matches_brute_force() {
     }
     assert!(
         valid > 500 && invalid > 500,
-        "a one-sided sample: {valid} valid, {invalid} invalid"
+        "too few histories of one kind: {valid} valid, {invalid} invalid"
     );
 }
 
 #[test]
 fn atomic_register_history_is_linearizable() {
     for (seed, config, _) in histories() {
+        // The register's key, 7, is arbitrary.
         let history = simulated::history(config, 7, seed);
         assert_eq!(check(&history).verdict(), Verdict::Valid, "seed {seed}");
     }
@@ -186,9 +187,9 @@ fn linearization_is_legal_and_respects_real_time() {
     }
 }
 
-/// The *sweep* is the checker's breadth-first search, and `search` is its depth-first search. The
-/// two generate successor states with the same code, but each has its own memoization and traversal
-/// order.
+/// The checker has two algorithms: `sweep` searches breadth-first, and `search` searches
+/// depth-first. They generate successor states with the same code, but each has its own memoization
+/// and traversal order.
 #[test]
 fn sweep_agrees_with_depth_first_search() {
     for (seed, _, history) in histories() {
@@ -234,12 +235,14 @@ fn window_is_invalid_from_every_initial_state() {
         else {
             continue;
         };
-        // The stuck call is the first answered call that the search could not linearize.
+        // `stuck` is the first answered call that the search could not linearize. `required` lists
+        // the answered calls, and `frontier.layer` is an index into that list.
         let stuck = problem.required[frontier.layer as usize].input_index;
         let Some(window) = window::shortest(&calls, stuck) else {
             continue;
         };
-        // Brute force is too slow if there are many indeterminate calls.
+        // The *indeterminate* calls overlap the window only in part, so they are treated as
+        // unanswered. Brute force is too slow if there are many of them.
         if window.indeterminate.len() > 6 {
             continue;
         }
@@ -283,6 +286,8 @@ fn window_is_invalid_from_every_initial_state() {
     assert!(windows_checked > 500, "only {windows_checked} windows");
 }
 
+/// The *budget* limits how much searching the checker may do. If the budget runs out, the verdict
+/// must be `Unknown`.
 #[test]
 fn small_budget_never_gives_wrong_verdict() {
     let mut undecided_count = 0;

@@ -26,7 +26,7 @@ pub(super) struct ClientConfig {
     pub unanswered_fraction: f64,
     /// The probability that a timed-out operation takes effect a second time. This simulates a bug.
     pub reapply_probability: f64,
-    /// The probability that the simulation's next step starts a new operation instead of advancing a pending one.
+    /// The probability of starting a new operation at each step. Otherwise the step advances a pending operation.
     pub start_probability: f64,
 }
 
@@ -185,7 +185,7 @@ impl Simulation {
         (Kind::Ok, argument.clone())
     }
 
-    /// Records a timeout. The client continues as a new process.
+    /// Records a timeout. As in Jepsen, the client then continues under a new process ID.
     fn record_timeout(&mut self, process: u64, f: &'static str, argument: Value) {
         self.record(process, Kind::Info, f, argument);
         self.idle_processes.push(self.next_process);
@@ -207,8 +207,8 @@ impl Simulation {
     }
 }
 
-/// Returns a copy of the history in which one random read has been changed to return a random value from `0..values`.
-/// Returns `None` if the history has no successful read.
+/// Copies the history, and replaces the result of one random read with a random value from `0..values`. Returns `None`
+/// if the history has no successful read.
 pub(super) fn corrupt_one_read(history: &History, values: i64, seed: u64) -> Option<History> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let reads: Vec<usize> = history

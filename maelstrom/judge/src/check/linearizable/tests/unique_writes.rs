@@ -17,8 +17,8 @@ use crate::check::linearizable::problem::Call;
 use crate::check::linearizable::register::{self, INITIAL_SYMBOL};
 use crate::check::linearizable::unique_writes::{UniqueWrites, Violation};
 
-/// Generates random calls on a register. Returns the calls and a value count: all values in the calls are less than
-/// this count.
+/// Generates random calls on a register. Returns the calls and the number of possible values.
+/// Values are numbered from 0, so every value in the calls is less than that number.
 ///
 /// A few writes are lost, so they never return or take effect. Each of the remaining calls takes effect between its
 /// invocation and its return. For half of the seeds, one read is then changed to return a random value.
@@ -37,8 +37,8 @@ fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
         next_value += Symbol::from(new_state == next_value);
         let is_lost = rng.random_bool(0.1) && op.written_value().is_some();
         state = if is_lost { state } else { new_state };
-        // Make every timestamp unique by including the call's index and `is_return` in it. `is_return` is 0 for the
-        // invocation and 1 for the return.
+        // Each timestamp includes the call's index and `is_return`, which makes all timestamps
+        // unique. `is_return` is 0 for the invocation and 1 for the return.
         let timestamp = |time: usize, is_return: usize| (time * 10 + index) * 2 + is_return;
         calls.push(Call {
             op,
@@ -131,8 +131,9 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
             .iter()
             .any(|call| call.op.written_value() == Some(value))
     };
-    // A `cas` may expect a value that none of the conflict's calls wrote. Treat such a `cas` as a plain write, because
-    // the missing value alone would make the calls nonlinearizable.
+    // A `cas` may expect a value that none of the conflict's calls wrote. That alone would make the
+    // calls nonlinearizable, and the assertion below would prove nothing. Treat such a `cas` as a
+    // plain write instead.
     let counterexample = prefix_before(&conflict_calls, end + 1)
         .into_iter()
         .map(|call| Call {

@@ -7,7 +7,8 @@
 //! reads of all these values.
 //!
 //! A call *needs* a value if the register must hold that value for the call to be legal. An
-//! *unanswered* call has not returned within the prefix, so it may or may not have taken effect.
+//! *unanswered* call has not returned within the prefix, so it may or may not have taken effect. A
+//! *conflict* is a set of calls that cannot be linearized.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +19,9 @@ use crate::check::linearizable::register::INITIAL_SYMBOL;
 /// The calls that use one value.
 #[derive(Clone, Copy, Debug, Default)]
 struct ValueUses {
-    /// Whether an answered call needs the value. The need may be indirect: the call needs a later
-    /// value, and a chain of unanswered compare-and-sets leads from this value to the later value.
+    /// Whether an answered call needs the value. The need may be indirect. For example, suppose
+    /// that a read returns 2, and the setter of 2 is an unanswered compare-and-set from 1 to 2. The
+    /// read then needs the value 1 too.
     is_needed: bool,
     /// The read that returned first.
     first_read: Option<u32>,
@@ -31,8 +33,10 @@ struct ValueUses {
 
 /// The history up to time `end`.
 pub struct Prefix<'a> {
+    /// All calls of the history (including reads), and the setter of each value.
     writes: &'a UniqueWrites<'a>,
     end: usize,
+    /// The uses of each value, indexed by the value's numeric ID (its `Symbol`).
     values: Vec<ValueUses>,
     /// The number of values whose setter definitely took effect.
     values_definitely_set: usize,
@@ -214,6 +218,8 @@ impl<'a> Prefix<'a> {
         last_invoked: usize,
     ) -> Result<(), Conflict> {
         if let Some(returned) = self.return_time(first_returned) {
+            // `earlier_call` precedes the new calls in the block, so it must have been invoked
+            // before they returned.
             if let (invoked, Some(earlier_call)) = block.latest_invocation
                 && returned + 1 < invoked
             {
@@ -243,11 +249,12 @@ impl<'a> Prefix<'a> {
         // first regardless of return times.
         let precedes =
             |a: &Block, b: &Block| Some(Precedes(a.earliest_return.1?, b.latest_invocation.1?));
+        // Returns a block's earliest-returning and latest-invoked calls, and the setters that
+        // connect those two calls.
         let linking_calls = |block: &Block| -> Vec<usize> {
             let calls = [block.earliest_return.1, block.latest_invocation.1];
-            // In the block that starts with the initial value, a call may be `None`. Use the
-            // initial value in its place, so that the conflict includes the block's setters from
-            // the beginning.
+            // In the block that starts with the initial value, one of the two calls may be `None`.
+            // The chain of setters then begins at the initial value.
             let values = calls.map(|call| call.map_or(INITIAL_SYMBOL, |call| self.value(call)));
             let setters = self.setters_between(block.first_value, values);
             setters.chain(calls.into_iter().flatten()).collect()
@@ -359,7 +366,7 @@ impl<'a> Prefix<'a> {
     }
 
     /// Returns a linearization. Blocks are sorted by the midpoint between their earliest return and
-    /// their latest invocation, which respects the real-time order between any two blocks.
+    /// their latest invocation. This preserves the real-time order between any two blocks.
     pub fn linearization(&self, mut blocks: Vec<Block>) -> Vec<usize> {
         blocks.sort_unstable_by_key(|block| block.earliest_return.0 + block.latest_invocation.0);
         let mut positions = vec![0_u32; self.values.len()];

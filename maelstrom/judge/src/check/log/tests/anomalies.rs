@@ -1,4 +1,5 @@
-//! Tests each error type with a history that must be rejected and a similar history that must pass.
+//! Tests each error type that the log checker reports. Most tests pair an invalid history with a
+//! similar valid history.
 //!
 //! Each line of a history has the form `process kind function value`, where the kind is `invoke`,
 //! `ok`, `fail` or `info`. Invocations may be omitted. In a value, `"x"` is a key, `[0 7]` is
@@ -15,8 +16,8 @@ fn assert_invalid(expected: &str, text: &str) {
     assert_eq!(analysis.verdict(), Verdict::Invalid);
     let cites_operations = |finding: &Finding| !finding.operations.is_empty();
     let findings = analysis.findings();
-    // `empty-transaction-graph` means that nothing was tested, so that finding has no operations to
-    // cite.
+    // The finding `empty-transaction-graph` cites no operations, because it only means that the
+    // history tested nothing.
     let is_graph_empty = expected.contains("empty-transaction-graph");
     assert!(
         is_graph_empty || findings.iter().all(cites_operations),
@@ -102,7 +103,8 @@ fn unread_message_is_lost_if_later_message_was_read() {
     );
 }
 
-/// In the invalid history, the poll of key `"y"` proves that the `info` transaction took effect.
+/// In the invalid history, the poll returns the message that the `info` transaction sent to `"y"`.
+/// That transaction therefore took effect, so its unread message to `"x"` is lost.
 #[test]
 fn indeterminate_send_is_lost_only_if_it_took_effect() {
     let poll = r#"1 ok poll [[:poll {"x" [[1 8]], "y" [[0 1]]}]]"#;
@@ -290,8 +292,8 @@ fn transactions_may_send_to_two_keys_in_opposite_orders() {
 }
 
 /// If no operation depends on another, the history tests nothing, and the checker rejects it. A
-/// successful operation followed by any other operation is enough, because that creates a real-time
-/// dependency.
+/// real-time dependency is enough to avoid this error. Such a dependency exists whenever any
+/// operation follows a successful operation.
 #[test]
 fn history_without_dependencies_is_invalid() {
     assert_invalid(
@@ -344,8 +346,8 @@ fn final_reader_must_receive_every_acked_message() {
     let errors =
         |polls: &str| errors_with_seeking(&format!("{send_and_poll}\n{assignment}{polls}"));
     assert_eq!(errors(&empty_poll.repeat(3)), ["unreached"]);
-    // A reader has reached the end of a log after three empty polls. After only two, the message
-    // may still arrive.
+    // After three empty polls, the checker assumes that the reader has reached the end of the log.
+    // After only two, the message may still arrive.
     assert!(errors(&empty_poll.repeat(2)).is_empty());
     let nonempty_poll = "\n2 ok poll [[:poll {\"x\" [[0 7]]}]]";
     assert!(errors(&[&empty_poll.repeat(3), nonempty_poll].concat()).is_empty());

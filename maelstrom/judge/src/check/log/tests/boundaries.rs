@@ -1,9 +1,10 @@
 //! Tests edge cases of the checker for Kafka-style logs: legal jumps between offsets, histories
 //! that cannot be checked, and the measurement of consumer lag.
 //!
-//! Each line of a history has the form `process outcome function value`. In a value, `"x"` is a key
-//! and `[0 7]` is message 7 at offset 0. A process's *position* in a key is the offset that it last
-//! polled or sent.
+//! Each line of a history has the form `process outcome function value`, and expands to an
+//! invocation and a completion. In a value, `"x"` is a key and `[0 7]` is message 7 at offset 0.
+//! For each key, a process has a *poll position* (the offset that it last polled) and a *send
+//! position* (the offset of its last send).
 
 use std::time::Duration;
 
@@ -93,9 +94,10 @@ fn send_order_is_checked_only_once_the_offset_is_known() {
 
 #[test]
 fn offset_conflict_is_resolved_as_in_maelstrom() {
-    // Messages 3 and 4 were both seen at offset 1. Maelstrom keeps the first element of the Clojure
-    // set `#{3 4}`, which is 4, and treats message 3 as having no offset. After a poll of offset 2,
-    // a poll of message 4 is therefore a step backward, but a poll of message 3 is not.
+    // Messages 3 and 4 were both seen at offset 1. Maelstrom puts them in a Clojure set and keeps
+    // whichever comes first in hash order. That is message 4, so message 3 is treated as having no
+    // offset. After a poll of offset 2, a poll of message 4 is therefore a step backward, but a
+    // poll of message 3 is not.
     let history = |message| {
         format!(
             r#"0 ok send [[:send "x" [0 1]]]
@@ -118,8 +120,9 @@ fn offset_conflict_is_resolved_as_in_maelstrom() {
 #[test]
 fn polling_a_duplicate_does_not_prove_a_lost_write() {
     // Message 8 is at offset 1, and nobody polls it. A poll of a later message would normally prove
-    // that message 8 was lost. The poll of message 7 at offset 2 does not prove this, because
-    // message 7 is also at offset 0.
+    // that message 8 was lost. Message 7 is polled at offset 2, but it is a duplicate that also
+    // appears at offset 0. The checker counts only a duplicate's first offset, so this poll proves
+    // no loss.
     let history = r#"0 info txn [[:send "x" [1 8]] [:send "y" [0 1]]]
                      0 ok send [[:send "x" [0 7]]]
                      1 ok poll [[:poll {"x" [[2 7]], "y" [[0 1]]}]]"#;
@@ -129,8 +132,9 @@ fn polling_a_duplicate_does_not_prove_a_lost_write() {
 #[test]
 fn uncheckable_history_is_reported_as_unknown() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
-    // Each case is a second line for the history, and a part of the expected explanation. The
-    // second line's completion has index 3, so explanations call it "operation 3".
+    // Each case holds a line to append after `send`, and text that the explanation must contain.
+    // The two lines expand to operations 0 to 3, so "operation 3" is the appended line's
+    // completion.
     let cases = [
         (
             r#"1 ok poll [[:poll {"x" [[0 7] [1 8]]}]]"#,
@@ -161,8 +165,9 @@ fn uncheckable_history_is_reported_as_unknown() {
     }
 }
 
-/// Maelstrom's checker crashes if polls list a key (here `"y"`) but never return a message for it.
-/// The verdict is then unknown, and the results also include Eddy's own verdict.
+/// Maelstrom's checker crashes if a key (here `"y"`) appears in poll results but never has a
+/// message. To match Maelstrom, Eddy then reports an unknown verdict. It still checks the log, and
+/// stores its own verdict under `VALID_IN_EDDY`.
 #[test]
 fn log_is_checked_even_if_maelstrom_would_crash() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
@@ -220,9 +225,8 @@ fn send_without_completion_may_take_effect() {
 
 #[test]
 fn lag_is_measured_from_ack_to_poll_start() {
-    // Each line expands to an invocation and a completion. These events happen 1 s apart, starting
-    // at 0 s. The second message is therefore acknowledged at 3 s, and the last poll that misses it
-    // begins at 8 s.
+    // The invocations and completions happen 1 s apart, starting at 0 s. The second message is
+    // therefore acknowledged at 3 s, and the last poll that misses it begins at 8 s.
     let history = r#"0 ok send [[:send "x" [0 7]]]
                      0 ok send [[:send "x" [1000000000000 8]]]
                      1 ok assign ["x"]

@@ -1,4 +1,4 @@
-//! Helpers for testing the log checker on small example histories.
+//! Helpers that run the checker for Kafka-style logs. The tests use small example histories.
 
 mod anomalies;
 mod boundaries;
@@ -11,7 +11,8 @@ use crate::check::{Analysis, Verdict};
 use crate::edn;
 use crate::history::{History, Kind, Operation, Process};
 
-/// Parses a history from lines of the form `process kind f value`.
+/// Parses a history that has one entry per line. A line consists of a process number, a kind such
+/// as `invoke` or `ok`, an operation name (`f`), and an EDN value.
 ///
 /// If a completion has no invocation, an invocation is inserted directly before it. The entries are
 /// one second apart, starting at time 0.
@@ -56,8 +57,8 @@ fn append(history: &mut History, mut operation: Operation) {
     history.push(operation);
 }
 
-/// Runs the checker on a history and returns the analysis. Asserts that the EDN results and the
-/// explanation are consistent with the analysis's verdict and errors.
+/// Runs the checker on a history and returns the analysis. Also asserts that the analysis is
+/// self-consistent: its EDN results and its explanation must agree with its verdict and its errors.
 pub(super) fn analysis(text: &str) -> LogAnalysis {
     let analysis = check(&history(text));
     let (results, explanation) = (analysis.to_edn(), analysis.explanation());
@@ -82,7 +83,8 @@ pub(super) fn analysis(text: &str) -> LogAnalysis {
 }
 
 /// Returns the types of errors that the checker finds in a history, separated by spaces. A type
-/// that occurs once is formatted as `name`, and a type that occurs more often as `name*count`.
+/// that occurs once is formatted as `name`, and a type that occurs more often is formatted as
+/// `name*count`.
 pub(super) fn errors(text: &str) -> String {
     let analysis = analysis(text);
     let errors = analysis.errors().iter().map(|(error, count)| match count {

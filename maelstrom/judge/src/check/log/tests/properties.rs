@@ -5,8 +5,8 @@ use proptest::prelude::*;
 
 use super::errors;
 
-/// An action of a client process. It either sends a message to a key's log, or polls up to `limit`
-/// messages from that log.
+/// One action of a client process. The process either sends a message to a key's log, or polls that
+/// log for up to `limit` messages.
 #[derive(Clone, Debug)]
 enum Action {
     Send {

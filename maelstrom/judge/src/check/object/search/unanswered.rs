@@ -1,13 +1,14 @@
 //! The part of the linearizability search that tries unanswered calls. An *unanswered* call got no
 //! response, so it may or may not have taken effect.
 //!
-//! The search *places* calls into a linearization, one after another. A *configuration* consists of
-//! the calls placed so far and the resulting state of the object. Its *layer* is the index of the
-//! first answered call that has not been placed. A *move* is a configuration that the search can
-//! try next.
+//! The search *places* calls into a linearization, one after another. A call is *pending* if
+//! real-time order allows it to be placed next. A *configuration* consists of the calls placed so
+//! far and the resulting state of the object. The configuration's *layer* is the index of the first
+//! answered call that has not been placed. Its `used` field is the set of unanswered calls that
+//! have been placed.
 //!
-//! A *path* is a sequence of unanswered calls. It is represented by the configuration in which it
-//! ends.
+//! A *path* is a sequence of unanswered calls. The search stores only the configuration at the end
+//! of each path.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -15,9 +16,9 @@ use std::rc::Rc;
 use super::{Configuration, Frame, Search, UsedCalls};
 use crate::check::object::Model;
 
-/// The search budget is measured in configurations. A *step* applies one unanswered call to a
-/// state, and usually produces no new configuration. This constant is the number of steps that the
-/// budget counts as one configuration.
+/// The number of steps that cost as much as one configuration. A *step* applies one unanswered call
+/// to a state. The search budget counts configurations, but most steps produce no new
+/// configuration. Steps therefore need a cost of their own.
 const STEPS_PER_CONFIGURATION: usize = 16;
 
 /// A breadth-first exploration of the paths that start at one configuration.
@@ -44,8 +45,10 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
 }
 
 impl<M: Model> Search<'_, M> {
-    /// Extends each path of `frame` (an entry of the search stack) by one unanswered call. Adds any
-    /// newly possible moves to `frame.moves`. Returns whether the paths can be extended further.
+    /// Extends each path of `frame` (an entry of the search stack) by one unanswered call. If that
+    /// lets the main search place an answered call, adds the resulting configuration to
+    /// `frame.moves`, the list of configurations to try next. Returns whether the paths can be
+    /// extended further.
     pub(super) fn extend_paths(
         &mut self,
         frame: &mut Frame<M::State>,
@@ -74,7 +77,7 @@ impl<M: Model> Search<'_, M> {
                 };
                 let index_in_calls = self.call_index.unanswered[call as usize].call;
                 let op = self.calls[index_in_calls].op;
-                // If an equal answered call is still pending, that call must be placed first.
+                // If an answered call with the same operation is pending, it must be placed first.
                 if self
                     .unplaced_calls(config)
                     .any(|other| (self.are_equal)(self.op(other), op))
@@ -93,7 +96,7 @@ impl<M: Model> Search<'_, M> {
                             return false;
                         }
                     }
-                    // Skip a state that an earlier path reached with a subset of these calls.
+                    // Skip this state if an earlier path reached it using only calls from `used`.
                     let reached = paths.reached.get(&state);
                     if reached
                         .is_some_and(|reached| reached.iter().any(|other| used.includes(other)))
@@ -117,8 +120,8 @@ impl<M: Model> Search<'_, M> {
                     let (old_layer, old_placed_count) =
                         (next_config.layer, next_config.placed.len());
                     let next = self.place_reads(next_config);
-                    // If the unanswered call made a pending read legal, this path ends. The main
-                    // search takes over at the resulting configuration.
+                    // If the unanswered call allowed a pending read to be placed, this path ends.
+                    // The main search continues from the resulting configuration.
                     if (next.layer, next.placed.len()) != (old_layer, old_placed_count) {
                         frame.moves.push(next);
                         continue;
@@ -139,9 +142,10 @@ impl<M: Model> Search<'_, M> {
         !paths.current_paths.is_empty()
     }
 
-    /// Returns the unanswered calls that have an unusual result in either of the two `states`. A
-    /// call's *usual* result is the one that it has in most states. Only calls with an unusual
-    /// result are worth appending to a path, as module `effects` explains.
+    /// Returns the unanswered calls that have an unusual result in either of the two `states`.
+    /// Here, a call's *result* is the list of states that it can lead to. Many calls, such as
+    /// writes, have the same *usual* result in most states. Only calls with an unusual result are
+    /// worth appending to a path, as module `effects` explains.
     ///
     /// Returns `None` if the candidates cannot be narrowed down. The caller must then try every
     /// call.

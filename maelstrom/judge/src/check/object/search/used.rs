@@ -1,6 +1,7 @@
-//! Tracks the *used* calls of a configuration. A *configuration* is a state of the linearizability
-//! search. A call that got no response is *unanswered*, and may or may not have taken effect. If
-//! the configuration assumes that such a call has taken effect, the call is *used*.
+//! Tracks which unanswered calls the linearizability search has used. A call that got no response
+//! is *unanswered*, and may or may not have taken effect. The search *uses* such a call by assuming
+//! that it has taken effect. Each *configuration* (state of the search) has its own set of used
+//! calls.
 
 use std::rc::Rc;
 
@@ -31,7 +32,8 @@ impl UsedCalls {
                 .all(|&(group, count)| self.count(group) >= count)
     }
 
-    /// Returns this set with `call` added, or `None` if `call` is not its group's next unused call.
+    /// Returns this set with `call` added. Returns `None` if `call` is not the first unused call of
+    /// its group.
     pub fn with_call(&self, call: &UnansweredCall) -> Option<UsedCalls> {
         (self.count(call.group) == call.rank).then(|| {
             let before = self.0.iter().filter(|(group, _)| *group < call.group);
@@ -42,7 +44,7 @@ impl UsedCalls {
     }
 
     /// Returns the calls that the search may use next, as indices into `CallIndex::unanswered`, in
-    /// invocation order. Each group contributes at most one call: its next unused call.
+    /// invocation order. Each group contributes at most one call: its first unused call.
     ///
     /// `layer` identifies the next answered call that the search must linearize. An unanswered call
     /// is a candidate only if it was invoked before that answered call returned.

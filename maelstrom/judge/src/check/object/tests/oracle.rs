@@ -44,7 +44,7 @@ impl Model for Queue {
         vec![next]
     }
 
-    /// Returns whether the `unanswered` operation could have influenced the result of `op`.
+    /// Returns whether the `unanswered` operation could explain the result of `op`.
     fn may_explain(&self, unanswered: &QueueOp, op: &QueueOp) -> bool {
         match (unanswered, op) {
             (Ok(item), Err(response)) => response.is_none_or(|response| response == Some(*item)),
@@ -104,8 +104,9 @@ fn is_linearizable<M: Model>(model: &M, state: &M::State, remaining: &[&Call<M::
         })
 }
 
-/// Generates a random history of calls for `model`. Each call takes effect between its invocation
-/// and its return. Some calls are never answered, and some histories have one corrupted result.
+/// Generates a random history of calls for `model`. Each answered call takes effect between its
+/// invocation and its return. Some calls are never answered, and those may or may not take effect.
+/// In some histories, the result of one call is corrupted.
 ///
 /// `request` samples an operation. `respond` fills in the operation's correct result for a given
 /// state. `corrupt` replaces that result with a random result.
@@ -117,7 +118,8 @@ fn generate_calls<M: Model<Op: Clone>>(
     corrupt: impl Fn(&mut ChaCha8Rng, &M::Op) -> M::Op,
 ) -> Vec<Call<M::Op>> {
     let count = rng.random_range(2..8);
-    // Each call has three events: 0 is its invocation, 1 its effect and 2 its return.
+    // An event is `(time, call index, kind)`. Each call has three events: it is invoked (kind 0),
+    // takes effect (kind 1) and returns (kind 2).
     let mut events: Vec<(u32, usize, u8)> = Vec::new();
     for call in 0..count {
         let start = rng.random_range(0..30);
@@ -168,6 +170,7 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
     let expected = is_linearizable(model, &model.initial(), &calls.iter().collect::<Vec<_>>());
     let outcome = linearize(model, calls, 1_000_000);
     assert_eq!(outcome == Outcome::Linearizable, expected, "{calls:#?}");
+    // The closure lets the search continue until it has visited a million states.
     match judge(model, calls, &mut |visited| visited < 1_000_000) {
         Answer::Order(order) => {
             assert!(expected, "{calls:#?}");
@@ -200,6 +203,7 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
             ..
         } => {
             assert!(!expected, "{calls:#?}");
+            // `stuck` is the call that the search could not linearize.
             assert_eq!(outcome, Outcome::Stuck(stuck));
             assert!(counterexample.contains(&stuck));
             // The calls in the counterexample must be enough to rule out a linearization, even if
@@ -223,8 +227,8 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
     expected
 }
 
-/// Compares the verdicts on many random histories. `peek` returns the item that a removal yields in
-/// a given state.
+/// Asserts that the checker agrees with the brute-force search on many random histories of a queue
+/// or multiset. `peek` takes a state and returns the next item to be removed.
 fn assert_queue_matches_brute_force<M: Model<Op = QueueOp, State: Debug>>(
     model: &M,
     peek: impl Fn(&M::State) -> Option<u8>,

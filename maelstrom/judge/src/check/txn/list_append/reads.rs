@@ -32,7 +32,7 @@ pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, anomalies: &mut An
                 elements: as_list(micro_op.value).expect("every read is a list"),
             })
         };
-        // Report at most one future read per transaction.
+        // `any` stops at the first future read, so each transaction reports at most one.
         let _ = reads().any(|read| read.check_future_read(anomalies));
         for read in reads() {
             read.check_duplicates(versions.key(read.micro_op.key), anomalies);
@@ -64,8 +64,8 @@ impl Read<'_, '_> {
         Example::for_read(self.txns, self.txn, read, extra_fields, reason)
     }
 
-    /// Reports this read if it returned an element that the same transaction appends only later.
-    /// Returns `true` if the read was reported.
+    /// Reports a *future read*: a read that returns an element before its own transaction appends
+    /// that element. Returns `true` if this read is a future read.
     fn check_future_read(&self, anomalies: &mut Anomalies) -> bool {
         let mut later_appends = self.txn.writes().filter(|(step, micro_op)| {
             *step > self.access.step()
@@ -84,8 +84,8 @@ impl Read<'_, '_> {
     }
 
     fn check_duplicates(&self, key_versions: &ListVersions<'_>, anomalies: &mut Anomalies) {
-        // A key is *disputed* if some read is not a prefix of the key's longest read. If the key is
-        // not disputed and its longest read has no duplicates, then no read has duplicates.
+        // `has_duplicates` describes the longest read of the key. If the longest read has no
+        // duplicates, and every other read is a prefix of it, then no read has duplicates.
         if !key_versions.has_non_prefix_read && !key_versions.has_duplicates {
             return;
         }
@@ -131,8 +131,8 @@ impl Read<'_, '_> {
     }
 
     /// Reports this read if it observed an intermediate state of another transaction (G1b). That is
-    /// the case if the other transaction appended the last element of the read, and then appended
-    /// more to the same key.
+    /// the case if the read's last element came from another transaction, which then appended
+    /// further elements to the same key.
     fn check_intermediate_read(&self, versions: &Versions<'_>, anomalies: &mut Anomalies) {
         let Some(last) = self.elements.last() else {
             return;
@@ -142,7 +142,7 @@ impl Read<'_, '_> {
             return;
         };
         let writer = &self.txns.all[append.node()];
-        // For an append, `is_external` means that it is its transaction's last append to the key.
+        // An append is *external* if it is the transaction's last append to the key.
         if !writer.is_failed() && !writer.micro_ops[append.step()].is_external {
             anomalies.add(Anomaly::G1b, || {
                 let (op, index) = (writer.operation.to_edn(), writer.operation.index);
@@ -188,15 +188,15 @@ impl ExpectedList<'_> {
 /// Finds a read that is inconsistent with the transaction's own earlier reads and appends.
 ///
 /// A read of `nil` counts as a read of the empty list. Elle, Jepsen's transaction checker, has used
-/// this rule since version 0.2.7. Maelstrom 0.2.4 uses an older Elle, in which a read of `nil` puts
+/// this rule since Elle 0.2.7. Maelstrom 0.2.4 bundles an older Elle, in which a read of `nil` puts
 /// no constraint on the next read.
 fn check_internal_consistency<'h>(
     txns: &Transactions<'h>,
     txn: &Transaction<'h>,
     anomalies: &mut Anomalies,
 ) {
-    // For a read, `is_external` means that it is its transaction's first access to the key. Such a
-    // read has nothing earlier to contradict.
+    // A read is *external* if it is the transaction's first access to the key. Such a read has
+    // nothing earlier to contradict.
     if txn.reads().all(|(_, read)| read.is_external) {
         return;
     }
@@ -216,10 +216,10 @@ fn check_internal_consistency<'h>(
                 let read = (micro_op, format_list(micro_op.value));
                 Example::for_read(txns, txn, read, vec![("expected", expected)], reason)
             });
-            // Normally, stop at the first contradiction, because later reads then prove nothing.
-            // The exception is a read that contradicts only an earlier read of `nil`. The older
-            // Elle accepts such a read and may report a later one instead. Continue in that case,
-            // so that this checker reports the later read too.
+            // Stop at the first contradiction, because later reads then prove nothing. However,
+            // continue if the contradiction is only with an earlier read of `nil`. The older Elle
+            // accepts that case and may report a later read instead, and this checker should report
+            // the later read too.
             if !expected_list.was_read || !expected_list.elements.is_empty() {
                 return;
             }
@@ -259,8 +259,8 @@ fn find_incompatible_orders(
     }
 }
 
-/// Finds dirty updates. A dirty update is a committed append whose element follows the element of a
-/// failed append in the same list.
+/// Finds dirty updates. In a *dirty update*, a committed transaction appends to a list that
+/// contains an element from a failed transaction.
 fn find_dirty_updates(
     txns: &Transactions<'_>,
     key: Key,
@@ -272,6 +272,7 @@ fn find_dirty_updates(
     }
     let mut first_failed_append = None;
     for (position, element) in key_versions.elements.iter().enumerate() {
+        // Version `n` of a list is the version with `n` elements.
         let Some(append) = key_versions.writer_of_version(position + 1) else {
             continue;
         };

@@ -1,6 +1,7 @@
 //! Tests the checker for list-append transactions. `[:append x 1]` appends 1 to the list at key
-//! `x`, and `[:r x [1 2]]` is a read of `x` that returned `[1 2]`. A transaction succeeds unless it
-//! starts with `fail` (aborted) or `info` (unknown outcome).
+//! `x`, and `[:r x [1 2]]` is a read of `x` that returned `[1 2]`. By default, a transaction
+//! commits. The prefix `fail` marks an aborted transaction, and `info` marks one whose outcome is
+//! unknown.
 
 use expect_test::expect;
 
@@ -77,7 +78,8 @@ fn write_skew_is_g2_and_allowed_under_snapshot_isolation() {
     );
     let snapshot_analysis = check_under("snapshot-isolation", &concurrent(&skew));
     assert_reports(&snapshot_analysis, &[]);
-    // `not` holds the weakest models that the history violates, even if they were not requested.
+    // The analysis also reports on models that the test did not ask about. `boundary().not` lists
+    // the weakest models that the history violates.
     assert!(snapshot_analysis.boundary().not.contains("repeatable-read"));
 }
 
@@ -100,7 +102,7 @@ fn lost_update_requires_read_before_write() {
         &concurrent(&[first, "[[:append x 2] [:r x nil]]"]),
     );
     assert!(!write_then_read.anomaly_types().contains(&"lost-update"));
-    // This transaction appends again after its read, so it does read before it writes.
+    // Here a second append follows the read, so the read does come before a write.
     let second = "[[:append x 2] [:r x nil] [:append x 3]]";
     let with_later_append = check_under("cursor-stability", &concurrent(&[first, second]));
     assert!(with_later_append.anomaly_types().contains(&"lost-update"));
@@ -108,7 +110,8 @@ fn lost_update_requires_read_before_write() {
 
 #[test]
 fn g1a_requires_write_that_definitely_failed() {
-    // These two transactions keep the dependency graph from being empty.
+    // These two transactions add an edge to the dependency graph. Without any edge, the checker
+    // would report `empty-transaction-graph`.
     let others = ["[[:append y 1]]", "[[:r y [1]]]"];
     assert_anomalies(
         &[&others[..], &["fail [[:append x 1]]", "[[:r x [1]]]"]].concat(),
@@ -191,8 +194,8 @@ fn internal_inconsistency_is_detected() {
         &["internal"],
     );
     assert_anomalies(&[initial_write, "[[:append x 2] [:r x [1 2]]]"], &[]);
-    // If a key changes between two reads of one transaction, the checker also reports read skew
-    // (G-single).
+    // If one transaction reads a key twice and gets different lists, the checker also reports read
+    // skew (G-single).
     assert_anomalies(
         &[initial_write, "[[:r x nil] [:r x [1]]]"],
         &["G-single-item", "internal"],
@@ -201,9 +204,8 @@ fn internal_inconsistency_is_detected() {
 
 #[test]
 fn unread_appends_are_ordered_last() {
-    // No read returns element 2 of x, so the transaction that appends it must come after every read
-    // of x. That transaction also appends to y. A reader that sees this append to y, but misses
-    // element 2 of x, has read skew.
+    // No read returns the value 2, so the transaction `second` must come after every read of x. But
+    // `skewed_reads` reads x and also sees what `second` appended to y. This is read skew.
     let (first, second) = ("[[:append x 1]]", "[[:append x 2] [:append y 1]]");
     let (skewed_reads, consistent_reads) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
     assert_anomalies(&[first, second, skewed_reads], &["G-single-item"]);
@@ -228,8 +230,8 @@ fn verdict_is_unknown_if_transactions_share_no_key() {
 
 #[test]
 fn unwritten_element_makes_verdict_unknown_if_reads_agree() {
-    // No transaction appends 7. Maelstrom's checker crashes on this history, so the verdict is
-    // unknown.
+    // No transaction appends 7. Maelstrom's checker crashes on this history, and Maelstrom then
+    // reports the verdict `unknown`. This checker gives the same verdict.
     let agreeing_reads = check_under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]"]),
@@ -258,8 +260,8 @@ fn malformed_transaction_makes_verdict_unknown() {
     }
 }
 
-/// The lost update also forms a G-single cycle. The explanation mentions that cycle, but does not
-/// describe it.
+/// The lost update also forms a G-single cycle. The explanation lists that anomaly by name, but
+/// does not show the cycle.
 #[test]
 fn explanation_describes_lost_update_but_not_its_cycle() {
     let history = concurrent(&[

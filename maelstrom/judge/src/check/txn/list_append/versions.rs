@@ -1,7 +1,7 @@
 //! Infers the version order of lists: the order in which elements were appended to each key.
 //!
-//! The order is taken from the key's *longest list*, which is the longest result of any read of
-//! that key. A *version* is a prefix of that list, and is identified by its length.
+//! The order is taken from the key's *longest list*, which is the longest one that any read
+//! returned. A *version* is a prefix of that list, and is identified by its length.
 //!
 //! A *step* is one read or append within a transaction. An `Access` identifies a step, and a `Node`
 //! identifies a transaction (a node of the dependency graph).
@@ -38,18 +38,20 @@ pub struct ListVersions<'h> {
     appends: Vec<(&'h Value, Access)>,
     /// All indices of `elements`, sorted by the element at each index.
     sorted_indices: Vec<u32>,
-    /// The committed reads, each with the list length that it observed, sorted by length.
+    /// The reads of committed transactions. Each read is paired with the list length that it
+    /// observed. The pairs are sorted by length.
     readers: Vec<(u32, Access)>,
     /// Whether the longest list holds some element twice.
     pub has_duplicates: bool,
-    /// An element that was appended more than once, with two of its appends.
+    /// An element that was appended more than once, and two of the steps that appended it.
     duplicate_append: Option<(&'h Value, [Access; 2])>,
     /// Whether some element was appended by a transaction that failed.
     pub has_failed_appends: bool,
     /// Whether some read is not a prefix of the longest list.
     pub has_non_prefix_read: bool,
     /// Two reads that *diverge*, which means that neither is a prefix of the other. Each read is
-    /// paired with its transaction. If several pairs diverge, this is the shortest pair.
+    /// paired with its transaction. If there are several such pairs of reads, the pair with the
+    /// shortest lists is stored.
     pub incompatible_reads: Option<[(&'h [Value], Node); 2]>,
 }
 
@@ -92,8 +94,9 @@ impl<'h> ListVersions<'h> {
         (element(position) == last).then_some(position + 1)
     }
 
-    /// Sorts the appends, and locates them in the longest list. Calls `record_length` with each
-    /// append and the length of the list before that append.
+    /// Sorts the appends, and finds each appended element in the longest list. Calls
+    /// `record_length` once per append, and passes it the length that the list had before the
+    /// append.
     ///
     /// An element that was never read is ordered after the whole longest list. The length before
     /// its append is therefore the length of the longest list.
@@ -151,16 +154,16 @@ impl<'h> ListVersions<'h> {
 #[derive(Clone, Debug, Default)]
 pub struct Versions<'h> {
     keys: Vec<ListVersions<'h>>,
-    /// The list length that each step of each transaction observed: the length that a read
-    /// returned, or the length before an append.
+    /// One list length for every step of every transaction. For a read, it is the length of the
+    /// version that was read. For an append, it is the length before the append.
     lengths: Vec<u32>,
-    /// The offset in `lengths` of each transaction's steps.
+    /// For each transaction, the index of its first step in `lengths`.
     starts: Vec<u32>,
 }
 
 impl<'h> Versions<'h> {
-    /// Returns an error message if an element was appended to one list more than once. This is an
-    /// error because a read does not show which of the appends it observed.
+    /// Returns an error message if an element was appended to one list more than once. Such a
+    /// history cannot be checked, because a read does not show which of the appends it observed.
     pub fn describe_duplicate_append(&self, txns: &Transactions<'h>) -> Option<String> {
         let mut keys = self.keys.iter().zip(&txns.keys);
         keys.find_map(|(list, key)| {
@@ -249,8 +252,9 @@ impl<'h> Versions<'h> {
         (0..).zip(&self.keys)
     }
 
-    /// Returns the list length that a step observed: the length that a read returned, or the length
-    /// before an append. Returns `None` for a read whose last element is not in the longest list.
+    /// For a read, returns the length of the version that was read. For an append, returns the
+    /// length before the append. Returns `None` for a read whose last element is not in the longest
+    /// list.
     pub fn length(&self, step: Access) -> Option<usize> {
         let length = self.lengths[self.starts[step.node()] as usize + step.step()];
         (length != UNKNOWN_LENGTH).then_some(length as usize)
@@ -266,7 +270,7 @@ impl<'h> Versions<'h> {
     }
 
     /// Returns an error message if a key's list contains a *phantom*: an element that no
-    /// transaction appended. Keys whose reads diverge are skipped.
+    /// transaction appended. Skips any key that has `incompatible_reads`.
     pub fn describe_phantom_element(&self, txns: &Transactions<'h>) -> Option<String> {
         let consistent_keys = self
             .keys()

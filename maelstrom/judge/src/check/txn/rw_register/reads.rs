@@ -1,5 +1,5 @@
-//! Finds the register anomalies that a single read reveals. These anomalies need no search for
-//! dependency cycles.
+//! Checks each read in a history of register transactions. This finds the anomalies that do not
+//! involve a dependency cycle.
 
 use std::collections::BTreeMap;
 
@@ -17,9 +17,10 @@ use crate::edn::Value;
 /// does not treat such a read as an anomaly, because the value may predate the history.
 pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String> {
     // Map each (key, value) pair to the write that produced it. If there are several such writes,
-    // prefer a write whose transaction did not fail. An `Access` identifies a write by its
-    // transaction index (`node`, as in the dependency graph) and its position within that
-    // transaction (`step`).
+    // prefer a write whose transaction did not fail.
+    //
+    // An `Access` identifies a write by two indexes. `node` is the index of the transaction, which
+    // is a node of the dependency graph. `step` is the write's position in the transaction.
     let mut writes: BTreeMap<(Key, &Value), Access> = BTreeMap::new();
     for (node, txn) in txns.all.iter().enumerate() {
         for (step, micro_op) in txn.writes() {
@@ -89,9 +90,9 @@ fn check_aborted_or_intermediate_read(
 /// Reports a read that contradicts its own transaction. A read must return the value that the
 /// transaction most recently read or wrote for that key.
 ///
-/// It is also a contradiction to read `nil` from a key and then read another value. Elle, Jepsen's
-/// transaction checker, reports that case in version 0.2.7 and later. Maelstrom 0.2.4 uses an older
-/// Elle, which permits any value after `nil`.
+/// This rule applies even if the previous value was `nil`. Elle, Jepsen's transaction checker,
+/// reports that case in version 0.2.7 and later. Maelstrom 0.2.4 uses an older Elle, which permits
+/// any value after `nil`.
 fn check_internal_consistency(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
@@ -114,10 +115,9 @@ fn check_internal_consistency(
                     reason,
                 )
             });
-            // Stop at the first contradiction, because later reads add no evidence. But continue if
-            // the expected value was `nil`. Maelstrom's older Elle accepts the current read in that
-            // case, and may report a later read instead. This checker must report that later read
-            // too.
+            // One contradiction per transaction is normally enough. But if `expected` is `nil`,
+            // Maelstrom's older Elle accepts this read and may report a later one. Keep going in
+            // that case, so as to find every read that Maelstrom would report.
             if !expected.is_nil() {
                 return;
             }

@@ -10,16 +10,16 @@ use crate::check::txn::order;
 use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;
 
-/// Calls `yield_pair` for each pair of versions whose order follows from real time. The arguments
-/// are the key, the earlier version, the later version, and the history indices of the two
+/// Calls `yield_pair` for each pair of versions whose order follows from real time. `yield_pair`
+/// receives the key, the earlier version, the later version, and the history indices of the two
 /// transactions that prove the order. Pairs that follow by transitivity are omitted.
 pub fn for_each_successor<'h>(
     txns: &Transactions<'h>,
     mut yield_pair: impl FnMut(Key, &'h Value, &'h Value, [usize; 2]),
 ) {
     // Two parallel lists, with one element for each transaction that accessed a register. The first
-    // list holds the history indices at which the transaction began and completed. The second list
-    // holds the first and last versions that the transaction read or wrote.
+    // list holds each transaction's *span*: the history indices of its invocation and completion.
+    // The second list holds the first and last versions that the transaction read or wrote.
     type Accesses<'h> = (Vec<(usize, Option<usize>)>, Vec<[&'h Value; 2]>);
     let mut registers: Vec<Accesses<'h>> = vec![Default::default(); txns.keys.len()];
     for (_, txn) in txns.committed() {
@@ -38,6 +38,8 @@ pub fn for_each_successor<'h>(
         }
     }
     for (key, (spans, versions)) in (0..).zip(&registers) {
+        // Two spans form a *direct pair* if one precedes the other, and no third span fits between
+        // them.
         order::for_each_direct_pair(spans, |earlier, later| {
             let ([_, last_version], [first_version, _]) = (versions[earlier], versions[later]);
             if last_version != first_version && !last_version.is_nil() && !first_version.is_nil() {

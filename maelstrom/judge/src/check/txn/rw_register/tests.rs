@@ -107,8 +107,8 @@ fn version_cycle_is_reported_and_discards_version_order() {
     assert_anomalies(&["[[:r x nil] [:w x 1]]", "[[:r x 1] [:w x 2]]"], &[]);
 
     // If any key has a version cycle, the checker discards the inferred version order of all keys.
-    // It then knows only that each key's initial version comes first. The G2 on key y depends on
-    // the inferred order, so it is no longer reported.
+    // It then knows only that each key's initial version comes first. The G2 cycle in `lost_update`
+    // depends on the inferred order of key y, so adding a version cycle on key x hides that G2.
     let lost_update = ["[[:w y 1]]", "[[:r y 1] [:w y 2]]", "[[:r y 1] [:w y 3]]"];
     assert_anomalies(&lost_update, &["G2-item", "lost-update"]);
     assert_anomalies(
@@ -129,6 +129,7 @@ fn stale_read_violates_only_real_time_models() {
     assert_reports(&check_under("serializable", &stale), &[]);
 }
 
+/// The two transactions touch different keys, so the dependency graph has no edges.
 #[test]
 fn empty_graph_is_unknown_unless_dependencies_are_required() {
     let empty = check_under("serializable", &concurrent(&["[[:w x 1]]", "[[:w y 1]]"]));
@@ -175,6 +176,7 @@ fn verdict_is_unknown_if_a_read_value_has_two_writers() {
     assert_anomalies(&[writes[0], writes[1], "[[:r x nil]]"], &[]);
 }
 
+/// A *remark* is a note for the user that does not affect the verdict.
 #[test]
 fn read_of_unwritten_value_is_a_remark_not_an_anomaly() {
     let history_with = |txn| concurrent(&["[[:w x 1]]", "[[:r x 1]]", txn]);

@@ -30,8 +30,8 @@ pub fn external_writes<'a, 'h>(
 }
 
 /// A list of either the reads or the writes of one key. Each element pairs a version with an
-/// `Access`, which identifies the transaction and the position in it. `Versions::infer` sorts the
-/// list by version.
+/// `Access`, which identifies a transaction and a position within that transaction.
+/// `Versions::infer` sorts the list by version.
 type Accesses<'h> = Vec<(&'h Value, Access)>;
 
 /// Returns the accesses to a version. `accesses` must be sorted.
@@ -46,9 +46,10 @@ fn accesses_to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h
 struct Register<'h> {
     writers: Accesses<'h>,
     readers: Accesses<'h>,
-    /// Maps each version to its direct predecessors. Each predecessor maps to the history indices
-    /// of two transactions that prove the order. The first transaction accessed the earlier
-    /// version, and the second accessed the later version. They may be the same transaction.
+    /// Maps each version to its direct predecessors. For each predecessor, the inner map holds the
+    /// history indices of two transactions, which together prove that it came first. These
+    /// transactions accessed the earlier and the later version, respectively. They may be the same
+    /// transaction.
     predecessors: BTreeMap<&'h Value, BTreeMap<&'h Value, [usize; 2]>>,
 }
 
@@ -57,19 +58,19 @@ struct Register<'h> {
 pub struct Versions<'h>(Vec<Register<'h>>);
 
 impl<'h> Versions<'h> {
-    /// Infers the version order. If the versions of any key form a cycle, this reports an anomaly
-    /// and discards the order for all keys.
+    /// Infers the version order. If the versions of any key form a cycle, this function reports an
+    /// anomaly and discards the order for all keys.
     ///
-    /// If `use_real_time` is set, real time also orders versions. Suppose that transaction A
-    /// completes before transaction B begins. The version that A read or wrote then precedes the
-    /// version that B read.
+    /// If `use_real_time` is set, the order is also inferred from real time. Suppose that
+    /// transaction A completes before transaction B begins. If A read or wrote a key, then A's
+    /// version precedes the version that B read.
     pub fn infer(
         txns: &Transactions<'h>,
         use_real_time: bool,
         anomalies: &mut Anomalies,
     ) -> Versions<'h> {
         let mut registers = vec![Register::default(); txns.keys.len()];
-        // `node` identifies the transaction, which is a node of the dependency graph.
+        // `node` is the transaction's ID in the dependency graph.
         for (node, txn) in txns.committed() {
             for (position, read) in external_reads(txn) {
                 let readers = &mut registers[read.key as usize].readers;
@@ -81,8 +82,8 @@ impl<'h> Versions<'h> {
                     .writers
                     .push((write.value, Access::new(node, position)));
                 // If this transaction also read the key, the version that it read precedes the
-                // version that it wrote. A transaction has at most one external read per key, so
-                // that read would be the last element of `readers`.
+                // version that it wrote. The loop above has just added any such read, so it is the
+                // last element of `readers`.
                 let read = register.readers.last().filter(|read| read.1.node() == node);
                 let version = read.map(|read| read.0).filter(|value| !value.is_nil());
                 if let Some(version) = version.filter(|&version| version != write.value) {
@@ -140,8 +141,8 @@ impl<'h> Versions<'h> {
         predecessors.into_iter().flat_map(BTreeMap::keys).copied()
     }
 
-    /// Returns an error message if a version is ambiguous: it was read, and several transactions
-    /// wrote it.
+    /// Returns an error message if a version that was read has several writers. The source of that
+    /// read is then ambiguous.
     pub fn describe_ambiguous_version(&self, txns: &Transactions<'h>) -> Option<String> {
         self.0.iter().zip(&txns.keys).find_map(|(register, key)| {
             let was_read = |value: &Value| !accesses_to(&register.readers, value).is_empty();
@@ -184,7 +185,8 @@ fn cyclic_components<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
 
 /// Describes a cycle of versions for the anomaly report.
 fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Example {
-    // Follow predecessors until a version repeats. Each edge is `(older, newer, operations)`.
+    // Follow predecessors until a version repeats. Each edge is `(older, newer, operations)`, where
+    // `operations` holds the history indices that prove the order.
     let (mut edges, mut newer) = (Vec::new(), cycle[0]);
     while edges.iter().all(|(_, visited, _)| *visited != newer) {
         let mut predecessors = register.predecessors[newer].iter();
@@ -207,7 +209,8 @@ fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Exam
     }
     operations.sort_unstable();
     operations.dedup();
-    // `wfr` stands for "writes follow reads".
+    // `sources` names the rules by which the order was inferred. `wfr` stands for "writes follow
+    // reads", and `scc` for "strongly connected component".
     let sources = ["initial-state", "wfr-keys"].map(Value::keyword);
     let edn = Value::map([
         ("key", key.clone()),

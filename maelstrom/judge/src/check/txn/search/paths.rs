@@ -6,25 +6,25 @@ use std::collections::VecDeque;
 
 use crate::check::txn::components::Components;
 
-/// The maximum number of edges that a `PathFinder` visits in all its searches together. Beyond this
-/// limit, it stops looking for shorter cycles.
+/// The maximum number of edges that a `PathFinder` visits in all its searches together. Once the
+/// limit is exceeded, the `PathFinder` settles for the shortest cycle that it has found so far.
 const MAX_EDGES_VISITED: usize = 1_000_000;
 
 /// Returns the `pivots` that lie on a cycle. A pivot lies on a cycle if `edges` contains a path
 /// from the pivot's target back to its source.
 ///
 /// The function first sorts the strongly connected components of `edges` topologically. If a
-/// pivot's target comes after its source in that order, there can be no path back. This test
-/// eliminates nearly all pivots if the nodes are transactions in chronological order.
+/// pivot's target comes after its source in that order, there can be no path back. When the nodes
+/// are transactions in chronological order, this rule eliminates nearly all pivots.
 ///
 /// The remaining pivots are checked in batches of 128, with one bit per pivot. Each bit starts at
 /// its pivot's target and spreads along the edges. The pivot lies on a cycle if the bit reaches the
-/// pivot's source. Only part of the topological order is visited for a batch: the components from
-/// its earliest target to its latest source.
+/// pivot's source. Each batch visits only the components that lie between the batch's earliest
+/// target and latest source in the topological order.
 ///
 /// The function takes O(edges × pivots / 128) time in the worst case. It takes O(edges + pivots)
-/// time if the two ends of each pivot are close in the topological order. They are close if they
-/// are transactions that access the same key at about the same time.
+/// time if the two ends of each pivot are close in the topological order. That is the case when the
+/// two ends are transactions that access the same key at about the same time.
 pub fn pivots_on_cycles(
     node_count: usize,
     pivots: &[(usize, usize)],

@@ -69,8 +69,8 @@ fn shortest_cycle_is_reported() {
 
 #[test]
 fn implied_classes_are_omitted() {
-    // Nodes 0 and 1 form a G-single, and nodes 1 and 2 form a G2. G-single is the more severe class
-    // and implies G2, so only the G-single is reported.
+    // Nodes 0 and 1 form a G-single, and nodes 1 and 2 form a G2. A G-single *implies* a G2: every
+    // model that forbids G2 also forbids G-single. The search therefore reports only the G-single.
     let links = [(0, 1, Rw), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
     assert_eq!(find_classes(3, &links), [(Shape::GSingle, Order::Data, 2)]);
     // A G0 does not imply a G2, so both are reported.
@@ -125,6 +125,7 @@ fn all_relations_between_two_transactions_are_considered() {
         find_classes(2, &mutual_links),
         [(Shape::G0, Order::Data, 2)]
     );
+    // Without the first link, the cycle must use a read dependency, which makes it a G1c.
     assert_eq!(
         find_classes(2, &mutual_links[1..]),
         [(Shape::G1c, Order::Data, 2)]
@@ -160,8 +161,8 @@ prop_compose! {
             0..24,
         ),
     ) -> Graph {
-        // Real time cannot form a cycle, so keep a real-time link only if it leads to a higher
-        // node.
+        // Real time cannot form a cycle, so keep a real-time link only if it leads to a node with a
+        // higher index.
         let keeps_time_acyclic = |link: &(_, _, _)| link.2 != Realtime || link.0 < link.1;
         graph(7, &links.into_iter().filter(keeps_time_acyclic).collect::<Vec<_>>())
     }

@@ -1,4 +1,5 @@
-//! Tests that the checker understands histories from other tools, and hand-written histories.
+//! Tests that the checker understands both hand-written histories and histories from other tools. A
+//! `Transcript` is a parsed history file.
 //!
 //! The test cases are in the text files in this directory. Each case is a header line followed by a
 //! history. The header has the form `| name | model | options | verdict | expected text`.
@@ -12,7 +13,8 @@ struct Case {
     name: String,
     model: &'static NamedModel,
     options: Options<'static>,
-    /// The history's vocabulary: what its field names, types and operation names mean.
+    /// The conventions of the history file, such as the names that it uses for fields and
+    /// operations.
     dialect: Dialect,
     expected_verdict: String,
     /// Text that must appear in the checker's explanation or in one of its remarks (notes for the
@@ -98,6 +100,7 @@ fn printed_options_reproduce_verdict_in_strict_mode() {
     let mut failures = Vec::new();
     for case in cases().into_iter().filter(|case| !case.options.strict) {
         let transcript = Transcript::read_in(&case.dialect, case.text.as_bytes()).unwrap();
+        // The method `dialect` returns the command-line options that `eddy check` would print.
         let printed_options = case.model.dialect(&transcript, &case.options);
         let (mut options, mut dialect) = (case.options.clone(), Dialect::default());
         options.strict = true;
@@ -213,6 +216,8 @@ fn remarks_mention_assumption_or_overriding_option() {
     }
 }
 
+/// In this history, `[1 2]` is either the whole value of a single register or a `[key value]` pair.
+/// With `--keys value`, it is a pair.
 #[test]
 fn keys_option_resolves_an_ambiguous_history() {
     let text = "{:process 0 :type :invoke :f :write :value [1 2]} {:process 0 :type :ok :f :write :value [1 2]}

@@ -1,4 +1,5 @@
-//! Tests that each model rejects invalid histories and accepts similar valid ones.
+//! Tests that each model rejects invalid histories and accepts similar valid ones. A *model* is the
+//! specification of a data type, such as a register or a queue.
 
 mod forms;
 mod oracle;
@@ -10,10 +11,10 @@ use crate::check::tests::history;
 
 /// Checks a sequence of operations against `model`, and returns the verdict.
 ///
-/// Operations are separated by semicolons, and each has the form `function argument -> result`.
-/// They run one after another, each on its own process. The result `?` marks an operation with an
-/// unknown outcome, and `failed` marks one that definitely failed. If the result is omitted, the
-/// operation succeeds and returns its argument.
+/// Operations are separated by semicolons, and each has the form `function argument -> result`. The
+/// operations run one after another, and each has its own process ID. The result `?` marks an
+/// operation with an unknown outcome, and `failed` marks one that definitely failed. If the result
+/// is omitted, the operation succeeds and returns its argument.
 fn verdict(model: &str, operations: &str) -> Verdict {
     check(model, operations, &Options::default()).verdict()
 }
@@ -258,6 +259,7 @@ fn options_affect_the_verdict() {
         check("register", "write 1; read nil", &strict_nil_options).verdict(),
         Verdict::Invalid
     );
+    // The balances must add up to `total`, but here they add up to 10.
     let total_options = Options {
         total: Some(11),
         ..Options::default()
@@ -327,9 +329,10 @@ fn unseen_message_gets_a_remark_about_final_polls() {
         assert_eq!(analysis.verdict(), Verdict::Invalid);
         analysis.remarks().concat()
     };
-    // If the poll returns only message 5, message 6 is *unseen*. That is an anomaly only under the
-    // assumption that the final polls read everything, so a remark states the assumption. If the
-    // poll returns only message 6, it has skipped message 5, which is always an anomaly.
+    // If the poll returns only message 5, message 6 is *unseen*. That is an anomaly only if the
+    // final polls were meant to read everything. The checker assumes so, and tells the user in a
+    // remark. If the poll returns only message 6, it has skipped message 5, which is always an
+    // anomaly.
     assert!(remarks("[0 5]").contains("assumed to end with polls"));
     assert_eq!(remarks("[1 6]"), "");
 }

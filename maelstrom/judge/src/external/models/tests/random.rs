@@ -77,8 +77,8 @@ fn generate(
     history
 }
 
-/// Returns the operations that took effect or may have taken effect. The history must have only one
-/// object.
+/// Returns one `Attempt` for each operation that took effect or may have taken effect. All
+/// operations in the history must act on the same object.
 fn possibly_effective_operations(model: &str, history: &History) -> Vec<Attempt> {
     let (transcript, options) = (Transcript::from(history), Options::default());
     let objects = Objects::new(&transcript, find(model).expect(model), &options);
@@ -87,8 +87,8 @@ fn possibly_effective_operations(model: &str, history: &History) -> Vec<Attempt>
 }
 
 /// Asserts that two checkers agree for every seed, and that both valid and invalid histories occur.
-/// `run_case` returns the fast, specialized checker's verdict, the reference checker's verdict, and
-/// the history.
+/// `run_case` generates a history and checks it with a fast, specialized checker and with a
+/// reference checker. It returns `(fast verdict, reference verdict, history)`.
 fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     let (case_count, mut valid_count) = (case_count_from_env(1000), 0);
     for seed in 0..case_count {
@@ -108,8 +108,8 @@ fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict
     );
 }
 
-/// Compares the specialized checker of a collection with the general search. Given the collection's
-/// length, `removal_position` returns the index that a dequeue removes.
+/// Compares a collection's specialized checker with the general search. `removal_position` takes
+/// the collection's length, and returns the index of the element that a dequeue removes.
 fn compare_collection_checkers(
     name: &str,
     collection: Collection,
@@ -177,6 +177,7 @@ fn register_fast_path_agrees_with_the_full_check() {
         let history = generate(rng, sample_request, apply_operation, |rng| {
             rng.random_range(0..4).into()
         });
+        // Setting `verdicts_only` enables the fast path.
         let verdict = |verdicts_only| {
             let options = Options {
                 verdicts_only,
@@ -189,8 +190,9 @@ fn register_fast_path_agrees_with_the_full_check() {
     });
 }
 
-/// A grow-only set. `Op` uses `Result` only to tell two kinds of operation apart. `Ok(element)` is
-/// an add. `Err(elements)` is a read, where `elements` is `None` if the read got no reply.
+/// A grow-only set. Its `Op` type uses `Result` only to distinguish adds from reads, so `Err` does
+/// not mean failure. `Ok(element)` is an add, and `Err(elements)` is a read. `elements` is `None`
+/// if the read got no reply.
 struct GrowOnlySet;
 
 impl Model for GrowOnlySet {

@@ -1,7 +1,7 @@
-//! Validates the entries of a file and fills in omitted fields, so that the entries form a history
-//! in Jepsen's format. An *entry* is an invocation or a completion, and appears in the file as a
-//! map. An entry's *function* is the name of its operation (Jepsen's `:f`). Its *type* is `invoke`,
-//! `ok`, `fail` or `info`, and is stored in `kind`.
+//! Validates the entries of a history file, and fills in omitted fields to match Jepsen's format.
+//! An *entry* is an invocation or a completion, which the file stores as a map. An entry's
+//! *function* is the name of its operation (Jepsen's `:f`). Its *type* (the field `kind`) is
+//! `invoke`, `ok`, `fail` or `info`.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +14,8 @@ use crate::external::reader::{Entry, Field, NO_INDEX, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
-    /// Validates the entries, converts their times to nanoseconds, and fills in their types if the
-    /// file has no types. Call this after all entries have been added.
+    /// Validates the entries and converts their times to nanoseconds. If no entry has a type, also
+    /// fills in the types. Call this after all entries have been added.
     ///
     /// # Errors
     ///
@@ -28,8 +28,8 @@ impl Transcript {
         self.fill_in_kinds()
     }
 
-    /// Fills in omitted fields, and removes the operations that the user asked to ignore. These are
-    /// the operations whose function has been renamed to `ignore`.
+    /// Fills in omitted fields, and removes ignored operations. The user ignores an operation by
+    /// mapping its function to the name `ignore`.
     ///
     /// # Errors
     ///
@@ -71,9 +71,8 @@ impl Transcript {
         }
     }
 
-    /// Reports the maps in the file that were skipped because they are not operations. A header is
-    /// an example of such a map. The report is a note for the user, or an error if all maps were
-    /// skipped.
+    /// Reports the skipped maps. A map is skipped if it is not an operation, for example if it is a
+    /// file header. Returns an error if all maps were skipped. Otherwise, adds a note for the user.
     fn report_skipped_maps(&mut self) -> Result<()> {
         let Some(line) = self.skipped_lines.first() else {
             return Ok(());
@@ -137,7 +136,8 @@ impl Transcript {
             }
             let invocation = &self.entries[position.min(*counterpart as usize)];
             let value = entry.value.or(invocation.value).or(Cell::NIL);
-            // Some files store an operation's response in a separate *answer* field.
+            // Some files store an operation's result in a separate *answer* field, not in the
+            // value.
             let answer = self.field_value(&entry, Field::Answer);
             let function = match (entry.function, invocation.function) {
                 (0, 0) if self.is_transaction(value) || self.is_transaction(answer) => {
@@ -188,8 +188,8 @@ impl Transcript {
             .is_some_and(|steps| steps.iter().all(is_step))
     }
 
-    /// Converts some function names to lowercase. A name is converted if it is all uppercase (such
-    /// as `READ`), or if the file also uses its lowercase form (such as `Read` alongside `read`).
+    /// Converts function names to lowercase in two cases: the name is all uppercase (`READ`), or
+    /// the file uses both the name and its lowercase form (`Read` and `read`).
     fn normalize_case(&mut self) {
         let functions = self.function_cache.iter().map(|(_, function)| *function);
         let functions: BTreeSet<u32> = functions.collect();
@@ -200,7 +200,8 @@ impl Transcript {
             if lowercase_function != function
                 && (is_uppercase || functions.contains(&lowercase_function))
             {
-                // If the function names are uppercase, the steps of transactions may be too.
+                // If the function names are uppercase, the steps inside transactions may be
+                // uppercase too.
                 self.has_nonstandard_steps |= is_uppercase;
                 let has_function = |entry: &&mut Entry| entry.function == function;
                 let entries = self.entries.iter_mut().filter(has_function);

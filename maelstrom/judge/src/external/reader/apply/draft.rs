@@ -1,9 +1,10 @@
-//! Converts one map from a history file into an *entry*: an invocation or a completion. The entries
-//! are collected in a `Transcript`, which is a compact form of the history. A `Cell` is a handle to
-//! a value that the transcript stores.
+//! A history file consists of maps, such as JSON objects. This module converts one map into an
+//! *entry*: an invocation or a completion. The entries are collected in a `Transcript`, which is a
+//! compact form of the history. A `Cell` is a handle to a value that the transcript stores.
 //!
-//! Files use different names for the same field. A `Field` is therefore not a name but a *meaning*,
-//! such as the process or the key. The `Dialect` maps the file's field names to these meanings.
+//! Different files use different names for the same field. The enum `Field` therefore identifies a
+//! field by its *meaning*, such as the process, the key or the *function* (the operation's name,
+//! Jepsen's `:f`). The `Dialect` maps the file's field names to these meanings.
 
 mod kind;
 mod times;
@@ -19,12 +20,13 @@ use crate::history::Kind;
 #[derive(Debug)]
 pub(super) struct DraftEntry {
     pub line: u32,
-    /// Whether the file has separate entries for invocations. The type field marks such entries.
+    /// Whether the file has separate entries for invocations. Such entries are recognized by their
+    /// type (`Field::Kind`).
     has_invocations: bool,
     /// The fields in file order. Position 0 holds a sentinel that represents an absent field.
     fields: Vec<(ResolvedField, Cell)>,
-    /// Maps each meaning to a position in `fields`. If no field has a given meaning, its position
-    /// is 0, the sentinel.
+    /// Maps each meaning to a position in `fields`. An unused meaning maps to position 0, the
+    /// sentinel.
     positions: [usize; FIELD_COUNT],
 }
 
@@ -116,7 +118,8 @@ impl DraftEntry {
         if self.get(Field::Function).is_absent() {
             self.flatten_request(transcript);
         }
-        // A function that is stored as a full `Value` may be a map, such as `{"Insert": 5}`.
+        // The function field may hold a map that must be unpacked, such as `{"Insert": 5}`. Maps
+        // have no compact form, so they are always stored as full `Value`s.
         if transcript.dialect.has_operation_mappings()
             || transcript
                 .cells
@@ -177,8 +180,9 @@ impl DraftEntry {
             kind: Some(Kind::Invoke),
             ..entry
         });
-        // An operation without an end time is indeterminate. Use its start time as the time of its
-        // completion, so that it does not overlap the same client's next operation.
+        // An operation without an end time is indeterminate. Give its completion the same timestamp
+        // as its invocation, so that the operation does not overlap the same client's next
+        // operation.
         let kind = match (kind, end_time) {
             (None | Some(Kind::Ok), None) => Kind::Info,
             (kind, _) => kind.unwrap_or(Kind::Ok),
@@ -194,9 +198,9 @@ impl DraftEntry {
     /// Returns the fields that have not been removed.
     ///
     /// If several fields have the same meaning, only the field that takes precedence keeps that
-    /// meaning. The other fields become `Ignored` or `Other`. The exceptions are fields that can
-    /// affect the operation's outcome, such as a status or an error. These always keep their
-    /// meanings.
+    /// meaning. The other fields become `Ignored` or `Other`. However, a field always keeps its
+    /// meaning if it can affect the operation's outcome. Examples are status fields and error
+    /// fields.
     fn remaining_fields(&self) -> impl Iterator<Item = (ResolvedField, Cell)> {
         let fields = self.fields.iter().enumerate();
         let fields = fields.filter(|(_, (_, value))| !value.is_absent());
@@ -220,8 +224,8 @@ impl DraftEntry {
         })
     }
 
-    /// If the request is a nested map, as in `{"input": {"op": "put", "key": "x"}}`, moves its
-    /// fields to the top level.
+    /// Moves the fields of a nested request to the top level. An example of a nested request is
+    /// `{"input": {"op": "put", "key": "x"}}`.
     fn flatten_request(&mut self, transcript: &mut Transcript) {
         let request = transcript.resolve_map_fields(self.get(Field::Value));
         let is_function_field = |resolved_field: &ResolvedField| {
@@ -236,7 +240,8 @@ impl DraftEntry {
         self.take_field(Field::Value);
         transcript.values_are_arguments = true;
         for (resolved_field, value) in request {
-            // A `type` in the outer map is the entry's type, but a nested `type` is the function.
+            // In the outer map, `type` gives the entry's type, such as `invoke`. In a nested
+            // request, `type` names the function.
             let field = match resolved_field.field {
                 Field::Kind => Field::Function,
                 field => field,
@@ -251,8 +256,8 @@ impl DraftEntry {
         }
     }
 
-    /// Replaces the file's name for the operation with the name that the dialect maps it to. Also
-    /// unpacks an operation that serde wrote as an enum variant, such as `{"Insert": 5}` or
+    /// Renames the operation according to the dialect's table of operation names. Also unpacks an
+    /// operation that serde wrote as an enum variant, such as `{"Insert": 5}` or
     /// `{"Insert": {"key": "x", "value": 5}}`.
     fn rename_operation(&mut self, transcript: &mut Transcript) {
         let has_function_field = !self.get(Field::Function).is_absent();
@@ -375,8 +380,8 @@ impl DraftEntry {
         cells.store_sequence(&[from, to], true)
     }
 
-    /// Records the line of a map that is not an operation. If the map contains a nested list of
-    /// operations, also records the `jq` path to that list.
+    /// Skips a map that is not an operation, and records its line number. If the map contains a
+    /// nested list of operations, also records the `jq` path to that list.
     fn skip_non_operation(&self, transcript: &mut Transcript) {
         transcript.skipped_lines.push(self.line);
         if transcript.entries.is_empty() && transcript.nested_entries_path.is_none() {
@@ -431,7 +436,7 @@ impl Transcript {
 }
 
 /// Strips the tag from a Clojure record such as `#jepsen.independent.Tuple[5 1]`, leaving a plain
-/// key-value pair. Some versions of Jepsen write the record, and others write the pair.
+/// key-value pair. Some versions of Jepsen write such a record, and others write the plain pair.
 fn without_record_tag(cell: Cell, cells: &mut Cells) -> Cell {
     let Some(Value::Tagged(tagged)) = cells.as_full_value(cell) else {
         return cell;

@@ -1,7 +1,8 @@
 //! The last of the three stages that read a history file:
 //!
 //! 1. The file is parsed into a table, with one row for each EDN map or JSON object.
-//! 2. The `Dialect` is inferred. It defines every field name and status word (such as `"OK"`).
+//! 2. The `Dialect` is inferred. It gives the meaning of every field name and status word (such as
+//!    `"OK"`).
 //! 3. This module applies the dialect to the table, and builds a [`Transcript`] (a compact
 //!    history).
 

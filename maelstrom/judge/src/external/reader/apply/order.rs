@@ -1,5 +1,5 @@
-//! Sorts the entries of a history file into the order in which they happened. The file's `Dialect` (its format
-//! settings) specifies whether to sort by index, by time or not at all.
+//! Sorts the entries of a history file into the order in which they happened. A `Transcript` holds the parsed entries.
+//! Its `Dialect` (the file's format settings) specifies whether to sort by index, by time or not at all.
 //!
 //! An *entry* is an invocation or a completion. Some files instead record a whole operation in a single entry, with a
 //! start time and an end time. By the time this module runs, each such *single-entry operation* has been split into an
@@ -62,9 +62,9 @@ impl Transcript {
         Ok(())
     }
 
-    /// Handles a file of single-entry operations in which one client's operations overlap. A client must run one
-    /// operation at a time, so this method gives every operation its own client. Only the times then constrain the
-    /// order of the operations.
+    /// Repairs overlaps between single-entry operations. A client must run one operation at a time. If any client
+    /// breaks that rule, this method gives every operation its own client. The order of the operations then depends
+    /// only on their times.
     fn separate_overlapping_operations(&mut self) {
         let inverted_line = self.first_inverted_interval_line();
         if let Some(line) = inverted_line {
@@ -83,7 +83,8 @@ impl Transcript {
             .entries
             .iter_mut()
             .filter(|entry| entry.client().is_some());
-        // Each operation was split into two entries, so operation IDs advance in steps of 2.
+        // An operation's ID is the original position of its first entry. Each operation has two entries, so the IDs
+        // advance in steps of 2.
         client_entries
             .for_each(|entry| entry.process = dedicated_client(entry.operation_id as usize / 2));
         let note = "operations of one client overlap, so each was given a client of its own";
@@ -91,10 +92,11 @@ impl Transcript {
     }
 
     /// Returns the line number of the first operation whose end time precedes its start time. The entries must already
-    /// be sorted by time, so that the completion of such an operation comes before its invocation.
+    /// be sorted by time. The completion of such an operation then comes before its invocation.
     fn first_inverted_interval_line(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
-        // `has_single_value` marks the single-entry operations that have no separate response field.
+        // Examine the entries that came from single-entry operations. `has_single_value` is set on those entries,
+        // except where the file stores the response in a separate field.
         let mut interval_entries = self.entries.iter().filter(|entry| entry.has_single_value);
         let inverted_entry = interval_entries.find(|entry| {
             let has_begun = &mut has_begun[entry.operation_id as usize];
@@ -105,8 +107,8 @@ impl Transcript {
     }
 }
 
-/// Sorts entries by index. Does nothing if the entries that have an index are already in order, so that the entries
-/// without an index keep their positions.
+/// Sorts entries by index. Some entries may have no index, and sorting would move them. This function therefore does
+/// nothing if the indexed entries are already in order.
 pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     let indices = entries.iter().map(|entry| entry.index);
     if !indices.filter(|index| *index != NO_INDEX).is_sorted() {

@@ -19,13 +19,14 @@ use crate::external::reader::field::Field;
 use crate::external::reader::{Entry, ExtraField, Transcript};
 use crate::history::Kind;
 
-/// Maps the values of status, flag and error fields to their signals. A *signal* is the outcome
-/// that a value indicates. A value that indicates no outcome maps to `None`.
+/// Maps each value of a status, flag or error field to its *signal*, which is the outcome that the
+/// value indicates. For example, `ok: true` signals success. A value that indicates no outcome maps
+/// to `None`.
 #[derive(Debug, Default)]
 pub(in crate::external) struct OutcomeSignals(HashMap<SignalKey, Option<OutcomeSignal>>);
 
-/// Identifies a field value by the operation's function, the field's name and the value itself. The
-/// function and the name are IDs of interned strings.
+/// A key in `OutcomeSignals`: the operation's function, the field's name, and the field's value.
+/// `function` and `name` are IDs of interned strings.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct SignalKey {
     function: u32,
@@ -91,7 +92,7 @@ impl Transcript {
     /// field. For some functions, the answer field holds only a status and no data. In that case,
     /// this method marks the field as a status field instead of swapping.
     ///
-    /// `counterparts` gives the position of each completion's invocation.
+    /// If entry `i` is a completion, `counterparts[i]` is the position of its invocation.
     pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
         let mut is_status_cache: HashMap<u32, bool> = HashMap::default();
         for (position, invocation) in counterparts.iter().enumerate() {
@@ -115,17 +116,19 @@ impl Transcript {
             } else {
                 self.entries[position].value = self.extra[answer_position].value;
                 self.extra[answer_position].value = entry.value.or(Cell::NIL);
-                // The argument and the response are now known separately.
+                // `has_single_value` means that one value serves as both the argument and the
+                // response. This operation now has a separate value for each.
                 self.entries[position].has_single_value = false;
                 self.entries[*invocation as usize].has_single_value = false;
             }
         }
     }
 
-    /// Sets the outcome of each completion of type `ok` from the signals of its fields.
+    /// Determines the real outcome of each `ok` completion, using the signals of the completion's
+    /// fields.
     ///
-    /// If a success flag is false in every operation of some function, the field may not be a
-    /// success flag after all. This method then adds a note for the user.
+    /// If a function has a success flag but none of its operations succeeded, the field may not be
+    /// a success flag after all. This method then adds a note for the user.
     pub(in crate::external) fn apply_signals(&mut self, signals: &OutcomeSignals) {
         let mut stats_by_function: BTreeMap<u32, OutcomeStats> = BTreeMap::new();
         for position in 0..self.entries.len() {
@@ -176,8 +179,8 @@ impl Transcript {
 }
 
 impl Entry {
-    /// Returns whether this is a client's completion of type `ok`. A status or a flag may still
-    /// show that the operation failed.
+    /// Returns whether this entry is a client's completion and has type `ok`. Such an operation has
+    /// returned, but a status or a flag may still show that it failed.
     pub(in crate::external) fn has_returned(&self) -> bool {
         self.kind == Some(Kind::Ok) && self.client().is_some()
     }

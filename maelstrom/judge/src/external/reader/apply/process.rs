@@ -27,7 +27,7 @@ enum RecordedProcess {
 impl Transcript {
     /// Assigns each client a number. The file may identify its processes by number or by name:
     ///
-    /// - If no process has a number, every name other than `nemesis` is a client.
+    /// - If no process has a number, every process is a client unless its name is `nemesis`.
     /// - If some processes have numbers, a named process is treated as the nemesis, as in Jepsen.
     ///   The exception is a named process that behaves like a client: it successfully calls a
     ///   function (such as `read`) that a numbered client also calls.
@@ -75,8 +75,9 @@ impl Transcript {
                 RecordedProcess::Name(name)
                     if has_numbers && !named_clients.contains(&entry.process.bits()) =>
                 {
-                    // Treat the process as the nemesis. If it has an entry other than `info`, it
-                    // may really be a client, so remember its name for a note to the user.
+                    // Treat the process as the nemesis. A nemesis normally has only `info` entries.
+                    // If this process has any other kind, it may really be a client, so remember
+                    // its name in order to tell the user.
                     name_treated_as_nemesis = name_treated_as_nemesis
                         .or(entry.kind.filter(|kind| *kind != Kind::Info).map(|_| name));
                     None
@@ -86,9 +87,9 @@ impl Transcript {
                     Some(*number_by_name.entry(name).or_insert(next))
                 }
                 RecordedProcess::Nemesis => None,
-                // An `info` entry without a process is either a fault or a client's completion. It
-                // is safe to assign the entry to the nemesis in both cases. The client's operation
-                // is then left without a completion, so it is still indeterminate.
+                // An `info` entry without a process is either a fault or a client's completion.
+                // Assigning it to the nemesis is safe even in the second case. The client's
+                // operation then has no completion, which is equivalent to completing with `info`.
                 RecordedProcess::Missing if entry.kind == Some(Kind::Info) => None,
                 RecordedProcess::Missing => {
                     let message = "an operation needs a :process, as others here have one";
@@ -160,10 +161,10 @@ impl Transcript {
         })
     }
 
-    /// Assigns clients to the entries of a file that identifies no clients. Gives each operation
-    /// its own client, and matches each completion with an open invocation (an invocation that has
-    /// no completion yet). Returns an error if a completion matches several invocations, or if an
-    /// `ok` or `fail` completion matches none.
+    /// Makes up client numbers for a file that identifies no clients. Each invocation gets a new
+    /// number. Each completion gets the number of the matching open invocation (one that has no
+    /// completion yet). Returns an error if a completion matches several invocations, or if an `ok`
+    /// or `fail` completion matches none.
     fn infer_anonymous_clients(&mut self) -> Result<()> {
         let mut open_invocations: Vec<(u64, Entry)> = Vec::new();
         let mut next_client = 0;
@@ -216,8 +217,8 @@ impl Transcript {
             && self.is_compatible_response(completion.value, invocation.value)
     }
 
-    /// Returns whether a completion with the value `response` can belong to an invocation with the
-    /// value `argument`.
+    /// Returns whether a completion's value (`response`) is consistent with an invocation's value
+    /// (`argument`). A nil or absent value matches anything.
     fn is_compatible_response(&self, response: Cell, argument: Cell) -> bool {
         match (self.cells.as_seq(response), self.cells.as_seq(argument)) {
             _ if argument.is_nil_or_absent() || response.is_nil_or_absent() => true,

@@ -1,11 +1,13 @@
-//! Infers the outcomes of operations (success, failure or indeterminate) from their responses. A
-//! classifier examines either all responses to one *function* (kind of operation, such as `cas`),
-//! or all values of one status field. *Answer* is a synonym for response in the code and on the
-//! command line.
+//! Infers the outcomes of operations (success, failure or indeterminate) from their responses. The
+//! code and the command line also call a response an *answer*.
+//!
+//! Each `ResponseClassifier` examines one set of responses. The set may be all responses to one
+//! *function* (a kind of operation, such as `cas`). It may also be all values of one *status field*
+//! (a field that reports the operation's outcome).
 //!
 //! An unrecognized response makes the operation indeterminate, and is reported to the user. This is
-//! safe, because the checker considers both cases: the operation took effect, or it did not. A
-//! violation that the checker still finds is therefore real, regardless of what the response means.
+//! safe, because the checker considers both cases: the operation took effect, or it did not. If the
+//! checker still finds a violation, that violation is real, whatever the response means.
 
 use foldhash::HashMap;
 
@@ -18,7 +20,7 @@ use crate::external::reader::{Field, Transcript};
 use crate::history::Kind;
 
 /// The maximum number of distinct unrecognized words that can plausibly be statuses. If a function
-/// returns more than this, its words are treated as data, such as lock tokens.
+/// returns more distinct words, they are treated as data (for example, as lock tokens).
 const MAX_STATUS_WORDS: usize = 4;
 
 /// The kind of data that a response may carry, in addition to signaling success or failure.
@@ -43,7 +45,8 @@ enum Interpretation {
     Known(AnswerKind),
     /// The response is unrecognized, and looks like a status message.
     StatusMessage,
-    /// The response is unrecognized, and contains no digits. It may be a status word or data.
+    /// The response is an unrecognized *word*, meaning text without digits. It may be a status or
+    /// data.
     Word,
     /// The response is unrecognized, and looks like an identifier or a record.
     Data,
@@ -55,17 +58,17 @@ pub(crate) struct ResponseClassifier {
     /// The name of the function or the field.
     scope: String,
     payload: Payload,
-    /// The interpretation of each response. A `Cell` is a compact handle to a value. This map omits
-    /// `nil` and numbers if their meaning depends on the other responses. `has_nil` and
-    /// `numeric_range` record those instead.
+    /// The interpretation of each response. A `Cell` is a compact handle to a value. The meaning of
+    /// `nil` or of a number usually depends on the other responses. In that case, the response is
+    /// not in this map, and is recorded in `has_nil` or `numeric_range` instead.
     interpretations: HashMap<Cell, Interpretation>,
     /// The keys of `interpretations`, in order of first appearance.
     distinct_responses: Vec<Cell>,
     /// The number of unrecognized responses in `interpretations`.
     unknown_count: usize,
     has_success_word: bool,
-    /// Whether any response other than `nil` may mean success. The method `expect_confirmation`
-    /// also sets this flag.
+    /// Whether success may be reported explicitly, that is, with a response other than `nil`. This
+    /// flag is set by any response that could mean success, and by `expect_confirmation`.
     may_have_explicit_success: bool,
     has_zero: bool,
     has_nil: bool,
@@ -90,7 +93,7 @@ impl ResponseClassifier {
         }
     }
 
-    /// Records a response that repeats the operation's argument. Jepsen's clients report success in
+    /// Records that a response echoed the operation's argument. Jepsen's clients report success in
     /// this way.
     pub fn record_echo(&mut self) {
         self.may_have_explicit_success = true;
@@ -150,7 +153,7 @@ impl ResponseClassifier {
         match interpretation {
             Interpretation::Declared(answer_kind) | Interpretation::Known(answer_kind) => {
                 self.has_success_word |= answer_kind == AnswerKind::Success;
-                // The comparison is true for `Data` and for `Success`.
+                // `<= Success` selects the two kinds that can mean success: `Data` and `Success`.
                 self.may_have_explicit_success |= answer_kind <= AnswerKind::Success;
             }
             _ => {
@@ -185,11 +188,12 @@ impl ResponseClassifier {
         let may_be_flag = matches!(self.payload, Payload::Token | Payload::CasValue);
         let Some(interpretation) = self.interpretations.get(&answer) else {
             return match (answer.as_int(), self.numeric_range) {
-                // `nil` means success if the payload can be anything, or if no operation got an
-                // explicit confirmation. Otherwise `nil` may be a rejection.
+                // `nil` means success in two cases: the response may carry any data, or the
+                // function never confirms success explicitly. Otherwise `nil` may be a rejection.
                 _ if answer.is_nil_or_absent() => (self.payload == Payload::Any
                     || !self.may_have_explicit_success)
                     .then_some(AnswerKind::Success),
+                // All numeric responses are HTTP status codes.
                 (Some(number), Some((.., true))) => {
                     classify_http_status(number).or(Some(AnswerKind::Data))
                 }
@@ -203,8 +207,8 @@ impl ResponseClassifier {
             Interpretation::Declared(answer_kind) | Interpretation::Known(answer_kind) => {
                 Some(answer_kind)
             }
-            // Other responses report success with a known word, so an unrecognized response may be
-            // a rejection.
+            // Success is reported with a known word, so this unrecognized response may be a
+            // rejection.
             _ if self.has_success_word => None,
             // 0 is the usual code for success. Assume that meaning if 0 is the only unrecognized
             // status.
@@ -221,9 +225,9 @@ impl ResponseClassifier {
     /// Interprets a numeric response to a lock operation or a compare-and-set. `min` and `max` are
     /// the smallest and the largest of all numeric responses.
     ///
-    /// If the responses are 0 and 1, or -1 and 0, they are probably a flag in which the larger
-    /// number means success. Other positive numbers are data. Returns `None` if the number is
-    /// ambiguous.
+    /// If the only numbers are 0 and 1, or -1 and 0, the response is probably a success flag. The
+    /// larger number then means success. Other positive numbers are data. Returns `None` if the
+    /// number is ambiguous.
     fn interpret_numeric_flag(&self, number: i64, min: i64, max: i64) -> Option<AnswerKind> {
         match (number, min, max) {
             (0, 0, 1) | (-1, -1, 0) => Some(AnswerKind::Failure),
@@ -234,9 +238,9 @@ impl ResponseClassifier {
         }
     }
 
-    /// Returns the distinct responses that `cli_options` and `unknown_response_hint` examine. The
-    /// numbers that `numeric_range` summarizes are represented by the smallest, the largest, and 0
-    /// if it occurred.
+    /// Returns the distinct responses that `cli_options` and `unknown_response_hint` examine.
+    /// `numeric_range` contributes at most three numbers: its minimum, its maximum, and 0 if 0 was
+    /// among the responses.
     fn responses_to_explain(&self) -> impl Iterator<Item = Cell> {
         let (min, max) = self.numeric_range.map(|(min, max, _)| (min, max)).unzip();
         let numbers = [min, max.filter(|_| max != min), self.has_zero.then_some(0)];
@@ -252,7 +256,7 @@ impl ResponseClassifier {
     pub fn cli_options(&self, transcript: &Transcript) -> Vec<CliOption> {
         let options_for_response = |answer: Cell| {
             let value = transcript.cells.value(answer);
-            // A map or a list is interpreted part by part.
+            // The options for a map or a list describe the words and field names inside it.
             if value.as_map().is_some() || value.as_seq().is_some() {
                 return transcript.inferred_options_for_response(&self.scope, &value);
             }
@@ -283,8 +287,8 @@ impl ResponseClassifier {
         let is_unknown = |answer: &Cell| {
             self.meaning(*answer).is_none() && !(nil_is_known && answer.is_nil_or_absent())
         };
-        // If 0 is one of several unknown codes, ask about the other codes first. Once those are
-        // defined, 0 is inferred to mean success.
+        // If 0 is one of several unknown codes, ask about the other codes first. Once the user has
+        // declared what they mean, 0 is inferred to mean success.
         let answer = self
             .responses_to_explain()
             .filter(is_unknown)
@@ -303,8 +307,8 @@ impl ResponseClassifier {
             Payload::StatusOnly => format!("in the field {:?}", self.scope),
             _ => format!("as the answer to {}", self.scope),
         };
-        // The meaning of `null` or a number can differ between functions, so the options for such a
-        // response apply only to the function that `self.scope` names.
+        // The meaning of `null` or a number can differ between functions, so the suggested options
+        // for such a response apply only to this classifier's function.
         let applies_to_all_functions =
             value.as_name().is_some() || self.payload == Payload::StatusOnly;
         Some(unknown_response_message(
@@ -319,7 +323,8 @@ impl ResponseClassifier {
     }
 
     /// Returns the name of an unrecognized field whose value is `false`. Such a field may be a
-    /// success flag. Only responses to lock operations and compare-and-sets are examined.
+    /// success flag. Always returns `None` for functions other than lock operations and
+    /// compare-and-set.
     fn unknown_false_flag<'v>(
         &self,
         answer: &'v Value,
@@ -383,8 +388,8 @@ pub(super) fn unknown_response_message(scope: &str, answer: &Value, location: &s
     )
 }
 
-/// Returns a note that says that an unrecognized error makes its operation indeterminate. The note
-/// also names the option that marks the error as a rejection.
+/// Returns a note for the user about an unrecognized error. The note explains that the operation is
+/// indeterminate, and names the option that marks the error as a rejection.
 pub(super) fn error_note(error: &Value) -> String {
     format!(
         "the error {} is not known, so its operation may have taken effect; if it is a refusal, use {}",
@@ -393,14 +398,15 @@ pub(super) fn error_note(error: &Value) -> String {
     )
 }
 
-/// Searches a map response for an unrecognized status, flag or error that decides the outcome, and
-/// returns that value. Returns `None` for any other kind of response.
+/// Returns the first unrecognized word on which the outcome depends. The word is the value of a
+/// status, flag or error field. Returns `None` if there is no such word, or if the response is not
+/// a map.
 fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
     OutcomeSignal::first_word_to_declare(signals_in(answer, transcript)?)
 }
 
-/// Returns a `(signal, value)` pair for each field of the response that says something about the
-/// outcome. Returns `None` if the response is not a map.
+/// Finds the response's fields that say something about the outcome. Returns what each field
+/// signals, together with its value. Returns `None` if the response is not a map.
 fn signals_in(
     answer: &Value,
     transcript: &Transcript,

@@ -1,6 +1,7 @@
-//! Corrects the inferred meanings of the fields in a history file, if the file uses a field name in
-//! an unusual way. For example, a field named `type` may hold the operation name, and a field named
-//! `return` may hold a result instead of a time.
+//! The meaning of each field in a history file is first guessed from the field's name. This module
+//! corrects wrong guesses. For example, `type` usually holds the entry type, but may hold the
+//! operation name. `return` usually holds the time at which an operation returned, but may hold its
+//! result.
 //!
 //! The enum `Field` lists the meanings that a field can have. `Field::Kind` is the entry type
 //! (invocation or completion), `Field::Function` is the operation name, and `Field::Answer` is the
@@ -11,8 +12,8 @@ use crate::external::reader::dialect::Dialect;
 use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::parse::Table;
 
-/// Returns the names of the fields that were inferred to mean `wanted_meaning`, most certain first.
-/// Omits any field whose meaning the user declared. The names are returned as interned IDs.
+/// Returns the interned names of the fields whose inferred meaning is `wanted_meaning`. The most
+/// confident guesses (highest `rank`) come first. Omits any field whose meaning the user declared.
 fn names_with_inferred_meaning(
     table: &Table,
     dialect: &Dialect,
@@ -28,9 +29,8 @@ fn names_with_inferred_meaning(
     names
 }
 
-/// Corrects the dialect if the field that seemed to hold the entry type, such as `type`, really
-/// holds the operation name. In such a file, the entry type is in another field, such as `event`,
-/// `action` or `status`.
+/// Corrects the dialect if a field such as `type` holds the operation name rather than the entry
+/// type. In such a file, the entry type is in another field, such as `event`, `action` or `status`.
 pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     // A shape is the list of field names that an entry has. For each shape, look up the meanings of
     // those names.
@@ -56,9 +56,9 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     else {
         return;
     };
-    // The field `name` was assumed to hold the entry type, but it holds something else. Look at the
-    // operations that have this field, and collect their other fields. Skip entries that are not
-    // operations, such as nemesis entries.
+    // The field `name` was assumed to hold the entry type, but it holds something else. Collect the
+    // other fields of the entries that contain `name`. Skip entries that are not client operations,
+    // such as nemesis entries.
     let other_fields = || {
         let shapes = table.shapes.iter().zip(&meanings_by_shape);
         shapes
@@ -68,6 +68,9 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     };
     let function = other_fields().find(|(_, field)| *field == Field::Function);
     let function_field_name = function.map(|(other_name, _)| other_name);
+    // If another field was assumed to hold the operation name, check whether the two guesses are
+    // swapped. If there is no such field, check whether another field does the job of the entry
+    // type.
     let holds_operation_name = match function_field_name {
         Some(other_name) => {
             names_with_inferred_meaning(table, dialect, Field::Function).contains(&other_name)
@@ -89,11 +92,11 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
 }
 
 /// Reinterprets fields whose names suggest an end time. If a file has separate entries for
-/// invocations and completions, it has no need for an end time field. In such a file, a field named
-/// `return` is treated as the response, and all other end time fields are ignored.
+/// invocations and completions, the completion's own time is already the end time. A field named
+/// `return` is then treated as the response, and any other end-time field is ignored.
 ///
-/// The exception is a file in which some entry has a start time field but no plain time field. In
-/// that file, the end time fields really hold times, so they are left unchanged.
+/// There is one exception. If some entry has a start time (`Field::Start`) but no general timestamp
+/// (`Field::Time`), the end-time fields really hold times. They are then left unchanged.
 pub(super) fn revise_end_fields(table: &Table, dialect: &mut Dialect) {
     let is_timed_by_start =
         |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);

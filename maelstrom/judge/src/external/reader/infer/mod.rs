@@ -1,13 +1,14 @@
-//! The second stage of reading a history file. This stage infers the meaning of the file's field
-//! names and status words (such as `"OK"`). The user can declare these meanings in a [`Dialect`],
-//! and this stage adds the missing ones. It recognizes only exact matches of known spellings. Its
-//! input is a `Table`, which has one row for each entry of the file.
+//! The second stage of reading a history file. The first stage parses the file into a `Table`, with
+//! one row per entry and one `Cell` per field value. This stage infers the meanings of the file's
+//! field names and status words (such as `"OK"`). A [`Dialect`] holds these meanings. The user can
+//! declare some of them, and this stage fills in the rest. The stage recognizes only exact matches
+//! of known spellings.
 //!
 //! This module and its submodules [`names`] and [`layout`] infer the meaning of each field and each
-//! entry type (`invoke`, `ok`, `fail` or `info`). The other submodules run later, after the rows
-//! have been converted to history entries. Module [`order`] infers the order of the entries, and
-//! modules [`outcomes`] and [`answers`] infer their outcomes. Module [`unknown`] examines the
-//! fields whose names are not recognized.
+//! entry type. An entry type (`Kind` in the code) is `invoke`, `ok`, `fail` or `info`. The other
+//! submodules run later, after the rows have been converted to history entries. Module [`order`]
+//! infers the order of the entries. Modules [`outcomes`] and [`answers`] infer whether each
+//! operation succeeded. Module [`unknown`] examines the fields whose names are not recognized.
 
 pub(super) mod answers;
 mod layout;
@@ -128,8 +129,8 @@ fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -
 /// Infers the meanings of nested fields, for files that store each request as a map. Examples are
 /// `{"input": {"op": "put"}}` and `{"op": {"Insert": {"key": 1}}}`.
 fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
-    // Simple values are stored in a compact form, but a map is stored as a full `Value`. Without
-    // full values, there are no nested fields.
+    // The table has a compact form for simple values, but must store each map as a full `Value`. A
+    // table without full values therefore has no nested fields.
     if !table.cells.has_full_values() {
         return;
     }
@@ -157,7 +158,8 @@ fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
 /// Returns the entry type that a value denotes, or `None` if the value is not recognized.
 fn recognize_entry_type(table: &Table, cell: Cell) -> Option<Kind> {
     match (cell.as_int(), cell) {
-        // Porcupine writes 0 or `false` for an invocation, and 1 or `true` for a completion.
+        // Histories for the Porcupine checker use 0 or `false` for an invocation, and 1 or `true`
+        // for a completion.
         (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
         (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
         _ => look_up(&ENTRY_TYPE_SPELLINGS, table.cells.as_name(cell)?),
@@ -169,9 +171,9 @@ fn infer_entry_types(table: &Table, dialect: &mut Dialect) {
         |cell: Cell| Some((table.cells.value(cell), recognize_entry_type(table, cell)?));
     let words = distinct_values_by_meaning(table, dialect, |field, _| field == Field::Kind);
     let mut types: Vec<_> = words.into_iter().filter_map(word_with_kind).collect();
-    // A status field can also mark an invocation, as in `"status": "started"`. If the file has a
-    // start time field, ignore statuses that are not words. In such a file, 0 is a status code and
-    // does not mean "invocation".
+    // A status field can also mark an invocation, as in `"status": "started"`. But if the file has
+    // a field for the start time, a status of 0 is a result code, which `recognize_entry_type`
+    // would mistake for an invocation. In that case, consider only statuses that are words.
     if shape_meanings(table, dialect)
         .concat()
         .contains(&Field::Status)

@@ -1,5 +1,5 @@
-//! Uses a field's name to infer what the field means in a history file. The `Field` enum lists the
-//! possible meanings, and a `Rank` is the confidence in an inferred meaning. If a name is not
+//! Infers the meaning of each field in a history file from the field's name. The `Field` enum lists
+//! the possible meanings, and a `Rank` is the confidence in an inferred meaning. If a name is not
 //! recognized, the user must declare its meaning with `--field`.
 
 use crate::edn::look_up;
@@ -92,7 +92,7 @@ const ARGUMENT_NAMES: [(Field, &str); 3] = [
 ];
 
 /// Ambiguous names. A field with one of these names gets the listed meaning only if no other field
-/// of the entry has that meaning.
+/// in the same history entry has that meaning.
 const FALLBACK_NAMES: [(Field, &str); 2] = [
     (Field::Process, "pid opid operationid requestid reqid"),
     (Field::Value, "data payload body ops operations"),
@@ -109,13 +109,14 @@ const TIME_QUALIFIERS: [(Field, &str); 3] = [
     (Field::Time, "created logged event"),
 ];
 
-/// Words that mark a field as a time. A name may consist only of these words, as `wall_ts` does. It
-/// may also have a word that says which time is meant, as `t_start` does.
+/// Words that mark a field as a time. Some names consist entirely of these words, such as
+/// `wall_ts`. Other names add a word that says which time is meant, such as `t_start`.
 const TIME_WORDS: &str =
     "timestamp timeofday datetime time ts at t when date clock wall relative monotonic";
 
 /// Returns the meaning of a field name, and how certain that meaning is.
 pub(in crate::external) fn classify_field_name(name: &str) -> (Field, Rank) {
+    // In this project's own JSON histories, the field `edn` holds a copy of the entry in EDN.
     if name == "edn" {
         return (Field::Edn, Rank::Jepsen);
     }
@@ -139,8 +140,8 @@ pub(in crate::external) fn classify_field_name(name: &str) -> (Field, Rank) {
     })
 }
 
-/// Classifies a name with the suffix `id`, `name` or `key`, as if the suffix were not there. For
-/// example, `lock_id` is classified like `lock`, and `queueName` like `queue`.
+/// Strips the suffix `id`, `name` or `key` from a name, and classifies the rest. For example,
+/// `lock_id` is classified like `lock`, and `queueName` like `queue`.
 fn classify_suffixed_name(words: &[String]) -> Option<Field> {
     let name = words.concat();
     let mut suffixes = ["id", "name", "key"].into_iter();
@@ -151,9 +152,9 @@ fn classify_suffixed_name(words: &[String]) -> Option<Field> {
     }
 }
 
-/// Classifies the name of a time field, given the name's words. Returns `None` if the name does not
-/// denote a time. A unit is recognized only if it is a separate word at the end, as in `end_ms`,
-/// `tsMs` and `time (ms)`.
+/// Decides which kind of time a field name denotes. `words` holds the words of the name. Returns
+/// `None` if the name does not denote a time. A unit is recognized only if it is a separate word at
+/// the end, as in `end_ms`, `tsMs` and `time (ms)`.
 fn classify_time(mut words: Vec<String>) -> Option<Field> {
     let full_name = words.concat();
     let has_unit = look_up(&TIME_UNITS, words.last()?).is_some();

@@ -2,7 +2,7 @@
 //! their times, or by their positions in the file.
 //!
 //! A sequence of entries is *well-formed* if each client alternates between invocations and
-//! completions. The file's *dialect* stores the inferred order, along with the rest of the file's
+//! completions. The inferred order is stored in the file's *dialect*, which describes the file's
 //! format.
 
 use std::collections::BTreeSet;
@@ -18,8 +18,9 @@ use crate::external::reader::{Entry, NO_INDEX, Transcript};
 impl Transcript {
     /// Decides whether to order the entries by index. The indices are unusable in two cases:
     ///
-    /// - Some indices repeat, which means that each client has its own counter.
-    /// - The file has one entry per operation, so the indices do not show which operations overlap.
+    /// - Some indices repeat, which suggests that each client numbered its entries separately.
+    /// - The file records an operation as a single entry, rather than as an invocation and a
+    ///   completion. The indices then do not show which operations overlap.
     pub(in crate::external) fn infer_order_by_index(&mut self) {
         if self.dialect.order().is_some() || self.has_single_entry_operations || !self.has_indices()
         {
@@ -30,8 +31,8 @@ impl Transcript {
             .filter(|index| *index != NO_INDEX)
             .is_sorted_by(|a, b| a < b)
         {
-            // The second argument of `infer_order` says whether the order departs from Jepsen's
-            // conventions.
+            // The second argument of `infer_order` is true if Jepsen would order the entries
+            // differently.
             return self.dialect.infer_order(Order::Index, false);
         }
         let mut sorted = self.entries.clone();
@@ -49,8 +50,8 @@ impl Transcript {
     /// Decides whether to order the entries by time, if no order is set yet. Call this method after
     /// `assign_processes`.
     ///
-    /// If the times seem to be in a field that the parser did not recognize, also sets
-    /// `fatal_problem` to a message that tells the user what to do.
+    /// The times may be in a field that the parser did not recognize. If that seems to be the case,
+    /// this method sets `fatal_problem` to a hint for the user.
     pub(in crate::external) fn infer_order_by_time(&mut self) {
         let is_order_unset = self.dialect.order().is_none();
         self.fatal_problem = (self.missing_start_or_end_hint())

@@ -2,7 +2,8 @@
 //!
 //! Four kinds of fields can reveal an outcome. The *answer field*, such as `result`, holds the
 //! response. A *status field* holds a word or a code, such as `ok`. A *flag* is a boolean field,
-//! such as `success`. An *error field* holds the error, if any.
+//! such as `success`. An *error field* holds the error, if any. In addition, the `value` field
+//! holds an operation's argument or its result.
 //!
 //! The *function* of an operation is its name, such as `read`. Functions and field names are
 //! interned as `u32` IDs.
@@ -19,7 +20,7 @@ use crate::external::reader::field::{Field, is_cas};
 use crate::external::reader::{ExtraField, Transcript};
 use crate::history::Kind;
 
-/// Records which field holds the results of one function: the `value` field or the answer field.
+/// The clues that show which field holds a function's results: `value` or the answer field.
 #[derive(Clone, Copy, Debug, Default)]
 struct ResultFieldSummary {
     /// Whether `value` appears to hold results, for example because it differs between an
@@ -32,20 +33,20 @@ struct ResultFieldSummary {
     name: Option<u32>,
 }
 
-/// The values of one status field.
+/// The values that occur in one status field, and the functions that use the field.
 #[derive(Clone, Debug)]
 struct StatusField {
     answers: ResponseClassifier,
-    /// The functions whose outcome this field determines. These are compare-and-set, and every
-    /// function that has a value in this field at least once. For any other function, the field is
+    /// The functions whose outcome this field determines. A function is included if it sets the
+    /// field at least once, or if it is a compare-and-set. For any other function, the field is
     /// always `nil` and is ignored.
     functions: BTreeSet<u32>,
 }
 
 impl Transcript {
-    /// Finds the functions that return their result in `value`, and treats their answer field as a
-    /// status field. `invocation_positions[i]` is the position of the invocation that belongs to
-    /// the completion at position `i`.
+    /// Finds the functions that return their result in `value`. For those functions, the answer
+    /// field is then treated as a status field. If entry `i` is a completion,
+    /// `invocation_positions[i]` is the position of the matching invocation.
     pub(in crate::external) fn infer_statuses_in_answers(&mut self, invocation_positions: &[u32]) {
         let mut summaries: BTreeMap<u32, ResultFieldSummary> = BTreeMap::new();
         let mut is_status_word_cache: HashMap<Cell, bool> = HashMap::default();
@@ -95,8 +96,8 @@ impl Transcript {
     /// Returns the *signal* of each value in a status field, flag or error field. A signal is the
     /// outcome that the value indicates.
     ///
-    /// Also records two things for the user: the command-line options that are equivalent to these
-    /// inferences, and a hint about the first value that was not recognized.
+    /// Also records two things for the user: command-line options that would specify the same
+    /// signals explicitly, and a hint about the first unrecognized value.
     pub(in crate::external) fn infer_signals(&mut self) -> OutcomeSignals {
         let (statuses, conditional_function_ids) =
             (self.collect_status_fields(), self.conditional_functions());
@@ -162,9 +163,8 @@ impl Transcript {
         signals
     }
 
-    /// Returns the first unrecognized value that `find` reports. `find` is called with the signals
-    /// of each completion in turn. If all values were recognized, this returns `None` without
-    /// calling `find`.
+    /// Calls `find` with the signals of each completion in turn, and returns the first value that
+    /// `find` returns. If all values were recognized, returns `None` without calling `find`.
     fn find_unrecognized_value(
         &self,
         signals: &OutcomeSignals,
@@ -219,9 +219,10 @@ impl Transcript {
         statuses
     }
 
-    /// Returns the *conditional* functions. A condition flag, such as `swapped`, indicates success
-    /// only for these functions. A function is conditional if its name suggests a lock acquisition
-    /// or a compare-and-set, or if the flag is true in any of its entries.
+    /// Returns the *conditional* functions. For these functions, a *condition flag* such as
+    /// `swapped` says whether the operation succeeded. For other functions, the flag is ignored. A
+    /// function is conditional if its name suggests a lock acquisition or a compare-and-set. It is
+    /// also conditional if any of its operations sets the flag to `true`.
     fn conditional_functions(&self) -> BTreeSet<u32> {
         let (mut seen, mut functions) = (BTreeSet::new(), BTreeSet::new());
         let has_conditional_name = |function| {

@@ -4,8 +4,9 @@
 //! Most unknown fields are irrelevant. But a field that holds the times, the keys or the responses
 //! can change the verdict, so it must not be silently ignored.
 //!
-//! A `Transcript` is the parsed file, and an `Entry` is one of its records. The enum `Field` lists
-//! the meanings that a field can have. Field names are interned as `u32` IDs.
+//! A `Transcript` is the parsed file, and an `Entry` is one of its records. A `Cell` is a parsed
+//! value. The enum `Field` lists the meanings that a field can have. For example, a `Field::Answer`
+//! holds an operation's response. Field names are interned as `u32` IDs.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +31,7 @@ impl Transcript {
     }
 
     /// Returns the value of the field `name` in `entry`, or `Cell::ABSENT` if there is no such
-    /// field. This searches only the *extra* fields, which have no member of their own in `Entry`.
+    /// field. This searches only the *extra* fields, which are stored outside the `Entry` struct.
     pub(crate) fn field_value_by_name(&self, entry: &Entry, name: u32) -> Cell {
         let found = self.extra_fields(entry).find(|field| field.name == name);
         found.map_or(Cell::ABSENT, |field| field.value)
@@ -68,6 +69,7 @@ impl Transcript {
             if holds_value {
                 entry.value = self.field_value_by_name(original, name).or(entry.value);
             }
+            // `has_single_value` means that the argument and the response share one field.
             entry.has_single_value &= meaning != Field::Answer;
         }
         if matches!(meaning, Field::Success | Field::Status) {
@@ -85,8 +87,7 @@ impl Transcript {
     /// Returns a hint for the user if each entry seems to describe a whole operation, but the
     /// parser did not find both a start time and an end time.
     ///
-    /// Both times are needed. Otherwise all operations would overlap, and nearly every history
-    /// would be valid.
+    /// Without both times, all operations would overlap, and nearly every history would be valid.
     pub(in crate::external) fn missing_start_or_end_hint(&self) -> Option<String> {
         let advice = "entries for whole operations need both times";
         if self.has_single_entry_operations && !self.has_end_times {
@@ -107,9 +108,9 @@ impl Transcript {
         let times = |start, end| {
             entries().map(move |entry| [start, end].map(|name| self.parse_time_field(entry, name)))
         };
-        // Two fields look like start and end times if they pass three tests. No operation ends
-        // before it starts. Some operation takes time. Some operation starts after the file's first
-        // operation has ended.
+        // Two fields look like start and end times if three conditions hold. First, no operation
+        // ends before it starts. Second, at least one operation has a nonzero duration. Third, at
+        // least one operation starts after the file's first operation has ended.
         let are_start_and_end = |&[start, end]: &[u32; 2]| {
             times(start, end).all(|[start, end]| start.is_some() && (start <= end || end.is_none()))
                 && times(start, end).any(|[start, end]| start < end)
@@ -131,12 +132,12 @@ impl Transcript {
         has_end.then(|| format!("{advice}: name the first one with --field start=NAME"))
     }
 
-    /// Returns a hint for the user if the file has no timestamps, but an unknown field may hold
+    /// Returns a hint for the user if the parser found no timestamps, but an unknown field may hold
     /// them.
     ///
-    /// The hint is given only if the order of the entries shows no concurrency: the file lists
-    /// either one client after another, or one operation after another. The field must hold numbers
-    /// or dates that increase for each client.
+    /// The hint is given only if the order of the entries shows no concurrency: either the entries
+    /// are grouped by client, or each operation completes before the next one is invoked. The field
+    /// must hold numbers or dates that increase within each client's entries.
     pub(in crate::external) fn time_field_hint(&self) -> Option<String> {
         if !self.has_any_field(&[Field::Other])
             || self.entries.iter().any(|entry| !entry.timestamp.is_none())

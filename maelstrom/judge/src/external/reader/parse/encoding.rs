@@ -30,8 +30,8 @@ const MAGIC_LENGTH: u64 = 8;
 /// schedules and node lists are far shorter.
 pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
-/// The maximum number of nested gzip layers. One layer is not enough, because a gzipped file can be
-/// gzipped again when it is downloaded. The limit prevents an endless loop on a file that
+/// The maximum number of nested gzip layers. More than one layer is allowed, because a gzipped file
+/// can be gzipped again when it is downloaded. The limit prevents an endless loop on a file that
 /// decompresses to itself.
 const MAX_GZIP_LAYERS: usize = 3;
 
@@ -118,8 +118,8 @@ fn decode<'a>(
     }))
 }
 
-/// Converts UTF-16 to UTF-8 one chunk at a time. The caller can therefore reject an oversized file
-/// before the whole file is in memory.
+/// Converts UTF-16 to UTF-8 one chunk at a time. This lets the caller reject an oversized file
+/// without loading all of it into memory.
 struct Utf16Decoder<R> {
     source: R,
     /// Converts two bytes to a UTF-16 code unit, in the file's byte order.

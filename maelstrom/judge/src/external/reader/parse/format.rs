@@ -13,9 +13,9 @@ const MAX_EXCERPT_LENGTH: usize = 40;
 /// The maximum number of lines of prose, such as a title, that may precede the first operation.
 const MAX_TITLE_LINES: usize = 20;
 
-/// Detects whether `text` is EDN or JSON by looking at its first operation. Returns the notation,
-/// and the byte offset at which the history begins after any leading lines of prose. An empty
-/// history is treated as EDN.
+/// Detects whether `text` is EDN or JSON by looking at its first operation. Skips any leading lines
+/// of prose. Returns the notation and the byte offset at which the history begins. An empty history
+/// is treated as EDN.
 pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
     let mut start = 0;
     for line in [""]
@@ -60,8 +60,8 @@ fn detect_map_notation(map: &str) -> Notation {
 }
 
 /// Searches for history entries that are nested inside `value`. Returns the path to the entries in
-/// `jq` syntax, such as `.history[]`. A map counts as an entry if one of its fields names the
-/// operation's function, as `:f` does.
+/// `jq` syntax, such as `.history[]`. A map counts as an entry if it has a field for the operation
+/// name, such as `:f`.
 pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
     if let Some(items) = value.as_seq() {
         return Some(format!("[]{}", path_to_entries(items.first()?)?));

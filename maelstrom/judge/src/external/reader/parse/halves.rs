@@ -1,4 +1,5 @@
-//! Parses the two halves of a large history file in parallel. Each entry of the history is a map.
+//! Parses the two halves of a large history file in parallel. A history is a sequence of entries,
+//! each of which is an EDN or JSON map.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -53,8 +54,9 @@ pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Res
         let first = first_chunk.parse_entries(&mut first_half, notation, 0);
         (first, second.map(|second| second.join()))
     });
-    // Both halves must parse without errors. In addition, the first half must not end inside an
-    // outer map such as `{"events": […]}`. The pattern `false` checks that condition.
+    // Both halves must parse without errors. In addition, the entries must not be wrapped in an
+    // outer map, such as `{"events": […]}`. The boolean in the first half's result is `true` if
+    // that half ends inside such a map.
     let (Ok((mut table, (end, false))), Ok(Ok(Ok((rest, _))))) = (first, second) else {
         return Ok(None);
     };

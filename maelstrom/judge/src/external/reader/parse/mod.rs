@@ -11,15 +11,15 @@ use foldhash::{HashMap, HashSet};
 
 use crate::edn::{Cell, Cells};
 
-/// The maximum number of rows in a block. The last stage converts the rows to history entries, and frees each block as
-/// soon as its rows are converted. The table therefore adds little to peak memory use.
+/// The maximum number of rows in a block. The table is split into blocks so that each block can be freed as soon as its
+/// rows have been converted to history entries. This keeps peak memory use low.
 const BLOCK_ROWS: usize = 1 << 16;
 
 /// The contents of a file. Each top-level EDN map or JSON object is one row, and the rows are in file order.
 #[derive(Debug, Default)]
 pub(in crate::external) struct Table {
-    /// The storage for all values and field names. A `Cell` is a compact handle for one value. Field names are
-    /// interned, and identified by a `u32`.
+    /// The storage for all values and field names. A `Cell` is a compact handle for one value. Each field name is
+    /// interned, and has a `u32` ID.
     pub cells: Cells,
     /// The distinct row shapes. The *shape* of a row is the list of its field names. Most files have only one or two
     /// shapes.
@@ -27,7 +27,7 @@ pub(in crate::external) struct Table {
     shape_indices: HashMap<Vec<u32>, u32>,
     pub blocks: Vec<Block>,
     pub is_json: bool,
-    /// The number of lines that were skipped at the start of the file because they hold other text, such as a title.
+    /// The number of lines before the data, such as a title. The parser skips these lines.
     pub skipped_line_count: u32,
 }
 

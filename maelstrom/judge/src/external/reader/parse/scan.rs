@@ -3,10 +3,11 @@
 //! `Cells` store.
 //!
 //! The entries of a file usually have the same fields in the same order. The scanner therefore
-//! expects the field names of the previous entry, and parses a name only if the text differs.
+//! compares the text of each field name with the corresponding text in the previous entry. It
+//! parses the name only if the two differ.
 //!
-//! Some files wrap their list of entries in an outer map, called a wrapper *document*. The scanner
-//! uses the meanings of field names only to tell such a document from an entry.
+//! Some files wrap their list of entries in an outer map, called a *wrapper document*. The scanner
+//! distinguishes such a map from an entry by its field names. Other modules interpret the fields.
 
 use foldhash::HashMap;
 
@@ -18,9 +19,8 @@ use crate::external::reader::infer::names::classify_field_name;
 #[derive(Debug, Default)]
 pub(super) struct FieldNameCache {
     by_cell: HashMap<Cell, FieldName>,
-    /// One pair per field of the most recent entry, in order. The first part is the raw text from
-    /// the end of the previous value to the start of this field's value. The second part is the
-    /// field name in that text.
+    /// A `(text, name)` pair for each field of the most recent entry, in order. The text is the raw
+    /// input between the previous field's value and this field's value, such as `, :time `.
     by_position: Vec<(Vec<u8>, FieldName)>,
     /// A separate cache for the names inside the `edn` field. In the JSON histories that Eddy
     /// writes, that field holds a copy of the whole entry in EDN.
@@ -35,7 +35,7 @@ const MAX_CACHED_FIELDS: usize = 256;
 struct FieldName {
     /// The interned name.
     interned: u32,
-    /// The meaning that this name usually has, and the confidence in that meaning.
+    /// The usual meaning of this name. The `Rank` is the confidence in that meaning.
     default_meaning: (Field, Rank),
 }
 
@@ -153,9 +153,9 @@ impl<'t> Scanner<'t> {
                 },
             };
             let (field, rank) = field_name.default_meaning;
-            // Check whether this field holds a list of entries, which would make the map a wrapper
-            // document. The check is unnecessary once the map has had a process or function field.
-            // It is also skipped for Jepsen's own field names, such as `value`.
+            // If this field holds a list of entries, the map is a wrapper document. Skip this check
+            // if an earlier process or function field has shown that the map is an entry. Also skip
+            // it if the field has one of Jepsen's standard names, such as `value`.
             if !has_process_or_function && rank < Rank::Jepsen && self.try_enter_list(field)? {
                 self.is_in_document = true;
                 return self.read_entry(cells, names, fields);
@@ -218,9 +218,9 @@ impl<'t> Scanner<'t> {
     /// Returns whether the next map is an entry. The map could also be part of an operation's
     /// value, such as a micro-operation or a bank account.
     ///
-    /// A map with a process, time or index field is always an entry. A map with only a function,
-    /// type or value field is an entry if `is_in_unknown_field` is set, which means that the name
-    /// of the enclosing field is not recognized.
+    /// A process, time or index field proves that the map is an entry. A function, type or value
+    /// field is weaker evidence. It suffices only if the enclosing field has an unrecognized name
+    /// (`is_in_unknown_field`).
     fn is_next_map_an_entry(&mut self, is_in_unknown_field: bool) -> Result<bool, ParseError> {
         let (saved_position, mut cells) = (self.reader.position, Cells::default());
         let map = self.reader.read_value(&mut cells)?;
@@ -235,8 +235,8 @@ impl<'t> Scanner<'t> {
         }))
     }
 
-    /// Skips the fields of a wrapper document that follow a list of entries. If one of those fields
-    /// holds another list of entries, stops inside that list.
+    /// Skips the remaining fields of a wrapper document after a list of entries has ended. If one
+    /// of those fields holds another list of entries, stops inside that list.
     fn skip_rest_of_document(&mut self) -> Result<(), ParseError> {
         let (mut cells, mut names) = (Cells::default(), FieldNameCache::default());
         while self.read_field_name(&mut cells, &mut names, 0)?.is_some() {
@@ -276,8 +276,8 @@ impl<'t> Scanner<'t> {
             }
         });
         self.reader.read_key_separator()?;
-        // Cache the text only if it has no line break and ends in a delimiter. Without the
-        // delimiter, the text could also match the start of a longer name.
+        // Cache the text that was just read, but only if it has no line break and ends in a
+        // delimiter. Without the delimiter, the text could also match the start of a longer name.
         let text = &rest[..rest.len() - self.reader.rest().len()];
         let is_complete_name = text.ends_with(' ') || text.ends_with("\":");
         if is_complete_name

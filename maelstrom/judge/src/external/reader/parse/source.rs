@@ -1,4 +1,5 @@
-//! Parses a history file in chunks, so that the whole text never has to be in memory at once.
+//! Parses a history file in chunks, so that the whole text never has to be in memory at once. The
+//! result is a `Table` with one row per history entry.
 
 use std::fs::File;
 use std::io::Read;
@@ -14,9 +15,9 @@ use crate::edn::{Notation, ParseError};
 /// The number of bytes that are read at a time. A chunk of this size fits in the CPU cache.
 const CHUNK_BYTES: usize = 1 << 19;
 
-/// The maximum size of a history entry, in bytes. An entry is one EDN map or JSON object, together
-/// with any comments that precede it. The limit bounds memory use, because a parsed entry can take
-/// twenty times as much memory as its text. 64 MiB is enough for a read operation that returns
+/// The maximum size of a history entry, in bytes. An entry is one EDN map or JSON object. Its size
+/// includes any comments that precede it. The limit bounds memory use, because a parsed entry can
+/// take twenty times as much memory as its text. An entry of 64 MiB can hold a read result with
 /// several million elements.
 pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
@@ -64,8 +65,8 @@ impl ChunkBuffer {
         Ok(chunks)
     }
 
-    /// Reads another chunk. If an unfinished entry in the buffer is already larger than a chunk,
-    /// reads enough to double the buffer instead.
+    /// Appends another chunk to the buffer. If the buffer already holds more than a chunk (part of
+    /// a very long entry), reads enough bytes to double the buffer's size.
     fn read_more(&mut self, source: &mut dyn Read) -> Result<()> {
         let read_size = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
         let read_size = read_size.max(CHUNK_BYTES);
@@ -77,7 +78,7 @@ impl ChunkBuffer {
 
     /// Returns the buffered text. If the buffer ends in the middle of a UTF-8 character, that
     /// character is left out. `lines_before` is the number of lines that precede the buffer in the
-    /// file. It is used only in error messages.
+    /// file. That number is used only in error messages.
     pub fn text(&self, lines_before: u32) -> Result<&str> {
         match std::str::from_utf8(&self.bytes) {
             Ok(text) => Ok(text),
@@ -106,8 +107,8 @@ impl ChunkBuffer {
             ..Table::default()
         };
         let (mut names, mut fields) = (FieldNameCache::default(), Fields::default());
-        // A `Position` is a pair. Its first part is the location in the text. Its second part says
-        // whether the scanner is inside a document that wraps the entries.
+        // A `Position` is a pair: the location in the text, and whether the scanner is inside a
+        // wrapper around the entries, such as `{"events": [...]}`.
         let mut position = START_POSITION;
         position.0.byte_offset = start;
         position.0.line += encoding::count_line_endings(&self.bytes[..start]);
@@ -156,9 +157,11 @@ impl ChunkBuffer {
     }
 }
 
-/// Returns the error for an entry that is longer than [`MAX_ENTRY_BYTES`]. The real cause may be a
-/// syntax error: after any parse error, the parser retries with more text, until it reaches this
-/// limit. The message therefore includes `parse_error`.
+/// Returns the error for an entry that is longer than [`MAX_ENTRY_BYTES`].
+///
+/// The parser cannot tell a malformed entry from an incomplete one, so it keeps reading until it
+/// reaches this limit. The message includes `parse_error`, in case the real cause is a syntax
+/// error.
 fn entry_too_long_error(bytes: &[u8], line: u32, parse_error: Option<ParseError>) -> anyhow::Error {
     let leading_whitespace_len = bytes.len() - bytes.trim_ascii_start().len();
     let limit_mib = MAX_ENTRY_BYTES >> 20;
@@ -174,7 +177,7 @@ fn entry_too_long_error(bytes: &[u8], line: u32, parse_error: Option<ParseError>
     )
 }
 
-/// Returns an error with a line number as its context.
+/// Returns an error that consists of a line number and `message`.
 pub(in crate::external) fn error_at_line(line: u32, message: impl Into<String>) -> anyhow::Error {
     anyhow!(message.into()).context(format!("line {line}"))
 }

@@ -19,12 +19,14 @@ pub(in crate::analysis::explanation) struct LogView<'a> {
 }
 
 impl<'a> LogView<'a> {
-    /// Returns the views of `key` from all successful operations, in completion order.
+    /// Returns each successful operation's views of `key`, in completion order. An operation has two views if it both
+    /// sent and polled messages.
     pub fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<LogView<'a>> {
         let mut views = Vec::new();
         for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
             let (mut sent_messages, mut polled_messages) = (Vec::new(), Vec::new());
             for micro_op in operation.value.as_seq().unwrap_or_default() {
+                // A send is `[:send key [offset message]]`, and a poll is `[:poll {key [[offset message] ...]}]`.
                 match micro_op.as_seq() {
                     Some([_, op_key, record]) if op_key == key => {
                         sent_messages.extend(parse_record(record))
@@ -72,7 +74,7 @@ impl<'a> LogView<'a> {
     }
 }
 
-/// Returns the keys to which messages were sent.
+/// Returns the keys of all successful sends.
 pub(in crate::analysis::explanation) fn sent_keys<'a>(
     records: &Records<'a>,
 ) -> BTreeSet<&'a Value> {
@@ -85,7 +87,7 @@ pub(in crate::analysis::explanation) fn sent_keys<'a>(
     keys.collect()
 }
 
-/// Returns whether the polls missed the last message of every key. Returns false if the run has fewer than two keys.
+/// Returns whether the run has at least two keys, and the polls missed the last message of each key.
 pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
     let keys = sent_keys(records);
     let is_unpolled = |key: &&Value| {

@@ -2,11 +2,11 @@
 //! round, it isolates the leader, which is called the **victim**.
 //!
 //! The adversary sends three kinds of requests. A **burst** is a quick series of requests to the victim at the start of
-//! a round. A **probe** is one write and up to two reads, sent to a node that is not isolated. A **read-back** is a
-//! read on an isolated node, sent right after another node has acknowledged a write to the same key.
+//! a round. A **probe** consists of one write and up to two reads, and goes to a node that is not isolated. A
+//! **read-back** is a read on an isolated node, right after another node has acknowledged a write to the same key.
 //!
 //! Most delays scale with the **failover time**, which is the time that the cluster takes to replace an isolated
-//! leader. A **move** is one step of a round. When a failing run is minimized, some of its moves are removed.
+//! leader. A **move** is one action in a round. Minimizing a failing run removes some of its moves.
 
 use std::time::Duration;
 
@@ -35,8 +35,8 @@ enum Access {
 /// The state of the periodic probes.
 #[derive(Default)]
 pub(super) struct ProbeState {
-    /// Each scheduled probe carries the generation in which it was scheduled. Incrementing this number cancels all
-    /// scheduled probes.
+    /// A counter for canceling probes. Each scheduled probe stores the counter's current value, and is skipped if the
+    /// value has changed by the time the probe is due.
     generation: u64,
     /// The number of probes since the last call to [`stop`](ProbeState::stop).
     count: u64,
@@ -51,7 +51,8 @@ impl ProbeState {
 }
 
 impl Attack {
-    /// Starts probing after a short delay. Probing continues until the round's end condition is met.
+    /// Starts probing after a short delay. Probing continues until the round's end condition, such as an acknowledged
+    /// write, is met.
     pub(super) fn start_probing(&mut self) {
         self.probes.generation += 1;
         let delay = self.random_failover_multiple(0.05, 0.5);
@@ -87,7 +88,7 @@ impl Attack {
             let other_read = Access::Read(self.round.read_key);
             self.schedule_request(Duration::ZERO, Move::ReadOtherKey, node, other_read);
         }
-        // Write a different key, so that the read above can show whether the last acknowledged write was lost.
+        // Do not overwrite `acknowledged_key`, because reading that key should reveal whether its write was lost.
         let key = acknowledged_key.map_or(0, |key| (key + 1) % SHARED_KEY_COUNT);
         self.schedule_request(Duration::ZERO, Move::Round, node, Access::Write(key));
         let delay = self.random_failover_multiple(0.15, 0.45);
@@ -135,8 +136,10 @@ impl Attack {
             return;
         }
         // Ignore acknowledgements from isolated nodes. If the cluster stays available during partitions, such
-        // acknowledgements would end every round immediately. However, do not ignore a former victim that has been
-        // reconnected. Its acknowledgement means that a leader has just committed entries from an old term.
+        // acknowledgements would end every round immediately.
+        //
+        // An acknowledgement from an earlier round's victim does count once that node is reconnected. It shows that a
+        // leader has just committed entries from an old term.
         if self.isolated_nodes.contains(&request.node) {
             return;
         }
@@ -153,19 +156,22 @@ impl Attack {
         }
         self.record_description("acknowledgement", text);
         if self.round.end_condition == EndCondition::Acknowledgement && self.awaits_end_condition {
+            // If the very first probe was acknowledged, the adversary saw no outage that it could measure.
             if self.probes.count > 1 {
                 self.measure_failover();
             }
             self.end_round();
         } else if self.round.end_condition == EndCondition::Takeover && !self.awaits_end_condition {
-            // The takeover has already happened, and the round was waiting only for this acknowledgement.
+            // A new leader has already taken over, so the round is due to end after a delay. Cut that delay short.
             self.schedule(Duration::ZERO, Task::EndRound(self.round.number));
         }
     }
 
-    /// Finishes the setup round (round 0) after its first acknowledged write. Writes all remaining keys, because a
-    /// later read of a missing key would prove little. Until the round ends, the adversary learns which messages the
-    /// nodes broadcast in a healthy cluster, so that it can recognize elections later.
+    /// Finishes the setup round (round 0) after its first acknowledged write. Writes to all other keys too, because
+    /// reading a key that was never written would prove little.
+    ///
+    /// Until the round ends, the adversary learns which messages the nodes broadcast in a healthy cluster. That
+    /// knowledge lets it recognize elections later.
     fn end_setup_round(&mut self, node: usize) {
         self.probes.stop();
         self.awaits_end_condition = false;
@@ -173,14 +179,14 @@ impl Attack {
         for key in 1..KEY_COUNT {
             self.schedule_request(Duration::ZERO, Move::Burst(key), node, Access::Write(key));
         }
-        // Keep learning for at least as long as the setup round has taken so far. The cluster elected a leader in that
-        // time, so the same amount of time is enough to observe a heartbeat.
+        // Keep learning for at least as long as the setup round has taken so far. That was long enough for an election,
+        // so it is also long enough to observe a heartbeat.
         let delay = (self.now - self.round_start).max(DEFAULT_FAILOVER_TIME / 2);
         self.schedule(delay, Task::EndRound(0));
     }
 
-    /// Schedules a request that belongs to the move `kind`. Returns whether the request was scheduled. It is not
-    /// scheduled if minimization has removed the move.
+    /// Schedules a request as part of a move, and returns true. If minimization has removed that move, does nothing and
+    /// returns false.
     fn schedule_request(
         &mut self,
         delay: Duration,

@@ -1,9 +1,9 @@
 //! The network faults of the *adversary*, a nemesis that reacts to the cluster's traffic. It partitions the network,
 //! drops messages, and later delivers some of the dropped messages.
 //!
-//! An attack proceeds in rounds. A typical round isolates the node that appears to be the leader, called the
-//! **victim**. The **failover time** is the time that the cluster takes to replace an isolated leader. The adversary
-//! expresses its delays as multiples of that time.
+//! An attack proceeds in rounds. A typical round isolates one node, the **victim**. The adversary picks the node that
+//! appears to be the leader. The **failover time** is the time that the cluster takes to replace an isolated leader.
+//! The adversary expresses its delays as multiples of that time.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
@@ -19,16 +19,17 @@ use crate::text::counted;
 /// The probability of dropping each message, in a round that has message loss.
 const LOSS_PROBABILITY: f64 = 0.2;
 
-/// When the adversary considers a dropped message for late delivery, it delivers the message with this probability. The
-/// value is well below 1, because delivering all of the messages would largely preserve their original order.
+/// When the adversary considers a dropped message for late delivery, it delivers the message with this probability.
+/// Late delivery is meant to reorder messages, so the value is well below 1. If all of the messages were delivered,
+/// they would arrive largely in their original order.
 const LATE_DELIVERY_PROBABILITY: f64 = 0.25;
 
 /// How many of the most recently dropped messages are considered for late delivery. A three-node Raft cluster loses
 /// about this many messages in two rounds.
 const RECENT_MESSAGE_COUNT: usize = 60;
 
-/// How many dropped messages are considered for late delivery when a new leader appears. Only the messages sent by or
-/// to the new leader are counted.
+/// How many dropped messages are considered for late delivery when a new leader appears. Only messages that were sent
+/// by or to the new leader are eligible.
 const NEW_LEADER_MESSAGE_COUNT: usize = 200;
 
 /// Once the adversary decides to deliver a dropped message, the message arrives within this fraction of the failover
@@ -89,7 +90,7 @@ impl Attack {
         self.isolated_nodes = [victim].into_iter().chain(other_isolated_nodes).collect();
     }
 
-    /// Replaces the current partition with the round's partition.
+    /// Replaces the current partition with the partition that this round calls for (its `Cut`).
     pub(super) fn apply_cut(&mut self, cx: &mut FaultContext<'_>) {
         self.blocked_links = match self.round.cut {
             Cut::Victim { .. } => {
@@ -183,8 +184,8 @@ impl Attack {
     }
 
     /// Finds the newest `count` dropped messages that satisfy `is_eligible`, and delivers a random subset of them.
-    /// `description` is inserted into the history entry after the words "dropped messages". An example is
-    /// `" from and to n1"`.
+    /// `description` says which messages are eligible, for example `" from and to n1"`. The history shows it after the
+    /// words "dropped messages".
     fn deliver_random_subset(
         &mut self,
         count: usize,

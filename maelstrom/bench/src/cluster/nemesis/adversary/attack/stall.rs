@@ -1,8 +1,9 @@
-//! Implements stalls. During a *stall*, the adversary holds back all messages between nodes. It delivers them when the
-//! stall ends.
+//! Implements stalls. During a *stall*, the adversary (a nemesis that attacks the leader) holds back all messages
+//! between nodes. It delivers them when the stall ends.
 //!
-//! The adversary attacks in rounds, and each round has at most one stall. A stall's start delay and length are given as
-//! multiples of the *failover time*, which is the time that the cluster takes to replace an isolated leader.
+//! The adversary attacks in rounds, and each round has at most one stall. The *failover time* is how long the cluster
+//! takes to replace an isolated leader. The delay before a stall and the length of the stall are multiples of that
+//! time.
 
 use std::time::Duration;
 
@@ -13,7 +14,8 @@ use crate::nemesis::adversary::round::Stall;
 use crate::nemesis::partition::Blocked;
 use crate::net::EndpointId;
 
-/// The maximum length of a stall that is meant to end at the next election, as a multiple of the failover time.
+/// A `Stall::AtCandidacy` normally ends at the next election. If no election starts, the stall ends after this multiple
+/// of the failover time.
 pub(super) const MAX_STALL_FACTOR: f64 = 2.0;
 
 /// The state of a round's stall.
@@ -23,7 +25,7 @@ pub(super) enum StallState {
     WaitingForCandidacy,
     /// A task to start the stall has been scheduled.
     Scheduled,
-    /// The stall started at this time.
+    /// The stall is in progress. The field is its start time.
     Active(Duration),
     /// The round has no stall, or its stall has ended.
     Inactive,
@@ -32,7 +34,8 @@ pub(super) enum StallState {
 impl Attack {
     /// Prepares the current round's stall. `self.round.stall` is the plan for the stall, and `self.stall` is its state.
     pub(super) fn plan_stall(&mut self) {
-        // `try_move` returns false if the stall was removed in order to minimize a failing run.
+        // A *move* is one action of the adversary. When a failing run is minimized, some moves are removed. `try_move`
+        // returns false if this stall is one of them.
         self.round.stall = self.round.stall.filter(|_| self.try_move(Move::Stall));
         self.stall = match self.round.stall {
             None => StallState::Inactive,
@@ -47,8 +50,8 @@ impl Attack {
         };
     }
 
-    /// Called when a node that is not isolated starts an election. If the round's stall is a `Stall::AtCandidacy`, the
-    /// first election starts the stall and the second election ends it. Elections do not affect a `Stall::Timed`.
+    /// Called when a connected (not isolated) node starts an election. A `Stall::AtCandidacy` starts at the round's
+    /// first election and ends at the next election. Elections do not affect a `Stall::Timed`.
     pub(super) fn update_stall_on_election(&mut self) {
         let round = self.round.number;
         match (self.stall, self.round.stall) {
@@ -64,7 +67,8 @@ impl Attack {
     }
 
     /// Starts a stall that lasts at most `length_factor` times the failover time. The stall is implemented as a
-    /// partition that cuts all links. The network keeps the dropped messages, so `end_stall` can still deliver them.
+    /// partition that cuts all links. The network saves the messages that it drops, so `end_stall` can still deliver
+    /// them.
     pub(super) fn start_stall(&mut self, length_factor: f64, cx: &mut FaultContext<'_>) {
         let nodes = 0..cx.nodes.len();
         if nodes.len() < 2 {
@@ -85,8 +89,8 @@ impl Attack {
         );
     }
 
-    /// Ends the stall, if one is active. The round may also have an ordinary partition (`self.blocked`), and the links
-    /// that it cuts stay cut. On all other links, the held-back messages are delivered in order.
+    /// Ends the stall, if one is active. The links in `self.blocked_links` stay cut, because they belong to the round's
+    /// ordinary partition. On all other links, the held-back messages are delivered in order.
     pub(super) fn end_stall(&mut self, cx: &mut FaultContext<'_>) {
         let StallState::Active(stall_start) = self.stall else {
             return;

@@ -1,5 +1,5 @@
-//! A query that checks whether all nodes agree on the values of transactional registers. Any write may win, as long as
-//! the same write wins on every node.
+//! Reads the registers on every node after a transactional workload, and checks that the nodes agree. If a key was
+//! written several times, any of those writes may win, as long as the same write wins on every node.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,7 @@ use crate::runner::WarningKind;
 use crate::runner::audit::short_excerpt;
 
 pub(in super::super) struct AgreementQuery {
-    /// The keys to read. Each key is paired with all writes that clients attempted on that key. At least one of those
-    /// writes was acknowledged.
+    /// The keys to read, each with all of its attempted writes. Every key has at least one acknowledged write.
     keys: Vec<(i64, Vec<Write>)>,
     /// Maps a node's index to the values in its last reply. The values are in the same order as `keys`.
     values: BTreeMap<usize, Vec<Json>>,
@@ -25,14 +24,15 @@ impl AgreementQuery {
         }
     }
 
-    /// Returns a `(node index, value)` pair for each node that has replied. The value is that of `keys[position]`.
+    /// Returns each node's value for the key `keys[position]`, as `(node index, value)` pairs. Omits the nodes that
+    /// have not replied.
     fn values_at(&self, position: usize) -> impl Iterator<Item = (usize, &Json)> {
         let replies = self.values.iter();
         replies.map(move |(node, values)| (*node, &values[position]))
     }
 
-    /// Returns the positions in `keys` of the disputed keys. A key is disputed if some node lacks it, or if two nodes
-    /// have different values for it.
+    /// Returns the positions of the *disputed* keys. A key is disputed if some node lacks it, or if two nodes have
+    /// different values for it.
     fn disputed_positions(&self) -> impl Iterator<Item = usize> {
         (0..self.keys.len()).filter(|position| {
             let first = self.values_at(*position).next().map(|(_, value)| value);
@@ -60,7 +60,8 @@ impl Query for AgreementQuery {
         true
     }
 
-    /// Returns the number of disputed keys, or `None` if `node` has not replied yet.
+    /// Measures how far the nodes are from agreeing. Returns the number of disputed keys, or `None` if `node` has not
+    /// replied yet.
     fn deficit(&self, node: usize) -> Option<u64> {
         let has_replied = self.values.contains_key(&node);
         has_replied.then(|| self.disputed_positions().count() as u64)

@@ -1,5 +1,5 @@
-//! Checks that each node eventually returns all acknowledged messages of one key in the `kafka` workload. A node may
-//! need several polls to return all of these messages.
+//! Checks one key of the `kafka` workload: each node must eventually return all of the key's acknowledged messages. A
+//! node may need several polls to return them all.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,12 +18,12 @@ pub(in super::super) struct LogQuery {
     progress_by_node: BTreeMap<usize, PollProgress>,
 }
 
-/// The progress of the polls on one node.
+/// Tracks how much of the log one node has returned.
 struct PollProgress {
     /// The acknowledged messages that the node has not returned yet.
     missing: BTreeSet<LogEntry>,
-    /// The offset at which the next poll starts. It is either 0 or one more than the offset of a message that the node
-    /// has returned. The workload's own clients choose their offsets in the same way.
+    /// The offset at which the next poll starts. A poll starts either at offset 0 or just after a message that the node
+    /// has returned. The workload's own clients follow the same rule.
     next_offset: i64,
 }
 
@@ -45,7 +45,7 @@ impl LogQuery {
             })
     }
 
-    /// Returns this key's entries in a reply to a poll, or `None` if the reply is an error or is malformed.
+    /// Extracts this key's entries from a poll's reply. Returns `None` if the reply is an error or is malformed.
     fn entries_in(&self, reply: &Json) -> Option<Vec<LogEntry>> {
         let pairs = parse_array(&reply.get("msgs")?[&self.key])?.iter();
         pairs

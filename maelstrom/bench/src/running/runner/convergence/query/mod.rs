@@ -1,5 +1,6 @@
-//! The queries of the convergence check. This check follows a run, and tests whether the cluster has recovered. A
-//! *query* reads from each node, and measures how much acknowledged data is missing from the node's replies.
+//! The queries of the convergence check. This check starts after a run has ended, and tests whether the cluster has
+//! recovered from the run's faults. A *query* reads from each node, and measures how much acknowledged data is missing
+//! from the node's replies.
 
 mod agreement;
 mod log;
@@ -47,9 +48,9 @@ pub(super) trait Query {
     /// Records a successful read from the run's history.
     fn observe_history(&mut self, _node: usize, _read: &Operation) {}
 
-    /// Returns a measure of how much data is missing from a node's replies, or `None` if the node has not replied. Zero
-    /// means that nothing is missing. Whenever the deficit falls to a new minimum, the cluster counts as making
-    /// progress.
+    /// Returns a node's *deficit*, a measure of how much data is missing from its replies. Zero means that nothing is
+    /// missing, and `None` means that the node has not replied. Whenever the deficit falls to a new minimum, the
+    /// cluster counts as making progress.
     fn deficit(&self, node: usize) -> Option<u64>;
 
     /// Describes the data that is missing on `node`. `names` holds the names of all nodes. Returns `None` if the node's
@@ -89,8 +90,8 @@ fn txn_read_value(reply: &Json, key: i64) -> Option<&Json> {
     Some(&read[2])
 }
 
-/// Describes a value that some node lacks. `holder` is another node that has the value, or `None` if no node has it.
-/// Returns the kind of warning, and a phrase for the warning's text.
+/// Returns the kind of warning for a value that some node lacks, and a phrase that says which node has the value.
+/// `holder` is the name of such a node, or `None` if no node has the value.
 fn describe_holder(holder: Option<&String>) -> (WarningKind, String) {
     match holder {
         Some(holder) => (WarningKind::Stuck, format!("{holder} had it")),

@@ -1,5 +1,5 @@
-//! A query that reads the counter on each node after a run, and checks that the value is a possible sum of the run's
-//! `add` operations. Several sums are possible if some operations have an unknown outcome.
+//! Reads the counter on each node after a run, and checks that the value equals the sum of the run's `add` operations.
+//! If some operations have an unknown outcome, several sums are acceptable.
 
 use std::collections::BTreeMap;
 
@@ -42,8 +42,8 @@ impl Query for SumQuery {
     }
 
     fn observe_history(&mut self, node: usize, read: &Operation) {
-        // Record a final read only if the node has not returned a wrong value so far. The checker counts every final
-        // read, so a correct read must not hide an earlier wrong one.
+        // A node may serve several final reads, and the checker requires all of them to be correct. Once the node has
+        // returned a wrong value, keep that value, so that a later correct read does not hide it.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             self.observe(node, &json!({ "value": read.value.to_json() }));
         }

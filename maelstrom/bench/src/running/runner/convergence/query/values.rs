@@ -1,5 +1,6 @@
-//! The convergence check tests whether every node has caught up after a run. This module provides one of its queries:
-//! send a read to each node, and expect the reply to contain all of the given acknowledged writes.
+//! The convergence check tests whether every node has caught up after a run. This module implements one of the check's
+//! queries, `ValuesQuery`. The query sends a read to each node, and expects every reply to contain a given list of
+//! acknowledged writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,8 +29,8 @@ pub(in super::super) enum ReadKind {
     /// A set. The string is the name of the reply field that contains the set. A write is visible if the set contains
     /// the written value.
     Set(&'static str),
-    /// One `lin-kv` key. A write is visible if the key exists. The value is not compared, because a later operation may
-    /// have replaced it.
+    /// One key of the `lin-kv` workload. A write is visible if the key exists. The value is not compared, because a
+    /// later operation may have replaced it.
     Key,
     /// The lists of `txn-list-append`, one per key. A write is visible if the key's list contains the written value.
     Lists,
@@ -41,7 +42,8 @@ pub(in super::super) enum ReadKind {
 pub(in super::super) struct ValuesQuery {
     read_kind: ReadKind,
     acked_writes: Vec<AckedWrite>,
-    /// For each node, the writes that were missing from its last reply, as sorted positions in `acked_writes`.
+    /// Maps each node to the writes that were missing from its last reply. Each list holds positions in `acked_writes`,
+    /// in ascending order.
     missing: BTreeMap<usize, Vec<usize>>,
 }
 
@@ -129,9 +131,9 @@ impl Query for ValuesQuery {
     }
 
     fn observe_history(&mut self, node: usize, read: &Operation) {
-        // Only the workload's final reads are used here. If the node is already known to be missing a write, keep that
-        // result. The workload's checker requires every final read to be complete, so a later read cannot undo the
-        // failure.
+        // Use only the workload's *final reads*, which happen at the end of the run. Once one of a node's final reads
+        // has missed a write, ignore the node's later reads. The checker requires every final read to contain all
+        // writes, so a later read cannot undo the failure.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             let values = read.value.as_seq().unwrap_or_default().iter();
             let returned_values = values.filter_map(|value| Some(value.as_number()? as i64));

@@ -1,8 +1,9 @@
-//! Simulates central, non-preemptive job schedulers, against which the checker compares the nodes.
+//! Simulates central job schedulers that cannot preempt jobs. The checker uses them as a baseline for the nodes under
+//! test.
 //!
 //! Each worker has *slots*, and each slot runs one job at a time. As in the cluster under test, a job keeps its slot
-//! until it finishes. In contrast, the scheduler in module `ideal` can preempt jobs. A job's size is given in *units*,
-//! and its *work* is its service time at full speed, in seconds.
+//! until it finishes. A job's size is measured in *units*. Its *work* is the number of seconds that it takes at full
+//! speed. Its *service time* is the time that it actually takes, which is longer on a slow worker.
 //!
 //! The central schedulers know the size of each arriving job and the speed of each worker. They treat all slots of the
 //! cluster as one pool, and have no network delay. A job starts on the fastest free slot, unless it would finish sooner
@@ -13,10 +14,11 @@
 //!
 //! - first come, first served
 //! - shortest job first
-//! - aging: the job with the lowest `arrival + 32 * work` starts first, and long jobs (more than ten units) may use at
-//!   most 40% of the slots
+//! - aging: the job with the lowest `arrival + 32 * work` starts first. This favors short jobs, but does not starve
+//!   long jobs. In addition, long jobs (more than ten units) may use at most 40% of the slots.
 //!
-//! The gap between the best result and the ideal scheduler shows the benefit of preemption.
+//! Module `ideal` simulates a scheduler that can preempt jobs. Comparing its result with this module's result shows the
+//! benefit of preemption.
 
 use super::pool::{Job, Pool, earliest};
 use crate::history::quantile;
@@ -27,7 +29,7 @@ const LONG_JOB_THRESHOLD: u64 = 10;
 /// The fraction of slots that long jobs may use, under the aging policy.
 const LONG_JOB_SLOT_FRACTION: f64 = 0.4;
 
-/// The weight of a job's work, relative to its arrival time, in the sort key of the aging policy.
+/// The aging policy sorts jobs by `arrival + WORK_WEIGHT * work`. A higher weight favors short jobs more strongly.
 const WORK_WEIGHT: f64 = 32.0;
 
 /// The order in which waiting jobs start.
@@ -78,7 +80,7 @@ pub(super) fn slowdown_p99(jobs: &[Job], pool: &Pool) -> Option<f64> {
     policies.into_iter().filter_map(p99).min_by(f64::total_cmp)
 }
 
-/// Runs the jobs and returns their slowdowns in start order.
+/// Runs the jobs and returns their slowdowns, in the order in which the jobs started.
 fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
     let mut slowdowns = Vec::with_capacity(jobs.len());
     let mut waiting = WaitQueue::default();
@@ -87,8 +89,8 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
     loop {
         let end_times = running.iter().map(|running_job| Some(running_job.end));
         let arrival = jobs.get(next_job).map(|job| job.arrival);
-        // Skip speed changes while no job is waiting. They matter only to a job that may be waiting for a slow worker
-        // to recover.
+        // A worker's speed can change during a run. Such a change counts as an event only if a job is waiting, because
+        // that job may be able to start when a slow worker recovers.
         let speed_change = pool.next_speed_change().filter(|_| !waiting.is_empty());
         let Some(now) = earliest(end_times.chain([arrival, speed_change])) else {
             return slowdowns;
@@ -119,8 +121,8 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
     }
 }
 
-/// Finds the slot on which the job would finish soonest. Returns that slot and the finish time, or `None` if that slot
-/// is busy.
+/// Finds the slot on which the job would finish soonest, and returns `(slot, finish time)`. Returns `None` if that slot
+/// is still busy, which means that the job should wait.
 fn choose_slot(job: Job, now: f64, running: &[RunningJob], pool: &Pool) -> Option<(usize, f64)> {
     let mut free_at = vec![now; pool.slots.len()];
     for running_job in running {
@@ -159,7 +161,7 @@ impl WaitQueue {
         list.insert(index, (key, job));
     }
 
-    /// Returns the job to start next, and whether it is long. Long jobs are skipped unless `allows_long_job` is set.
+    /// Returns the job to start next, and whether it is long. If `allows_long_job` is false, considers only short jobs.
     fn peek(&self, allows_long_job: bool) -> Option<(Job, bool)> {
         let short = self.short.last().map(|entry| (entry, false));
         let long = self.long.last().filter(|_| allows_long_job);
@@ -174,6 +176,7 @@ impl WaitQueue {
 mod tests {
     use super::*;
 
+    /// Creates a job. If its work exceeds 50 s, it gets enough units to count as long.
     fn job(arrival: f64, work: f64) -> Job {
         Job {
             arrival,
@@ -211,7 +214,7 @@ mod tests {
         // From time 0, one of the two slots is five times slower than the other.
         let pool = Pool::at_full_speed(2).with_speed_change(0.0, 5.0);
         let jobs = [job(0.0, 20.0), job(0.0, 10.0)];
-        // On the slow slot, the second job would take 50 s, so it waits 20 s for the fast slot.
+        // The second job would take 50 s on the slow slot. It finishes sooner if it waits 20 s for the fast slot.
         let slowdowns = simulate(&jobs, pool.clone(), Policy::FirstComeFirstServed);
         assert_eq!(slowdowns, [1.0, 3.0]);
         // A shorter second job takes only 5 s on the slow slot, so it does not wait.

@@ -1,5 +1,5 @@
-//! Compares the jobs that clients sent with the workers' *final reports*, in which each worker lists the jobs that it
-//! executed. The comparison takes faults into account.
+//! Checks the clients' jobs against the workers' *final reports*. Every node is a worker, and its final report lists
+//! the jobs that it executed. The checks take faults into account.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub(super) struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    /// Returns the worker named in the reply, if the job was answered.
+    /// Returns the worker that ran the job, according to the reply. Returns `None` if there was no successful reply.
     pub fn worker(&self) -> Option<&'a str> {
         let completion = self
             .completion
@@ -30,7 +30,7 @@ impl<'a> Job<'a> {
         completion.value.get("worker")?.as_str()
     }
 
-    /// Returns the job's completion time, or its arrival time if it never completed.
+    /// Returns the job's completion time, or its invocation time if it never completed.
     pub fn end(&self) -> Duration {
         self.completion.unwrap_or(self.invocation).time
     }
@@ -82,7 +82,7 @@ impl<'a> JobLog<'a> {
         log
     }
 
-    /// Returns whether the worker named in the job's reply also lists the job in its final report.
+    /// Returns whether the job's reply names a worker, and that worker's final report lists the job.
     pub fn is_confirmed(&self, job: &Job<'_>) -> bool {
         let executors = self.execution_counts.get(job.id);
         executors.is_some_and(|executors| {
@@ -122,8 +122,8 @@ impl Faults {
         Faults(fault_intervals(history))
     }
 
-    /// Returns whether a fault affected the node between `from` and `to`. A delay fault counts until the delayed
-    /// messages have arrived.
+    /// Returns whether a fault affected the node between `from` and `to`. A fault that delays messages is considered
+    /// active until those messages have arrived.
     pub fn affected_between(&self, node: &str, from: Duration, to: Duration) -> bool {
         self.0.iter().any(|fault| {
             let delay = match &*fault.name {
@@ -150,11 +150,11 @@ impl Faults {
     }
 
     /// Returns the slowness factor that the node had when a job started. `service_time` is how long the job takes at
-    /// full speed.
+    /// full speed, and `arrival` is when the job was submitted.
     ///
     /// The job's start time is unknown. For each fault that slowed the node, this method estimates the start time as
-    /// `completion_time - service_time * factor`. The factor applies if that estimate falls within the fault and is not
-    /// before `arrival`.
+    /// `completion_time - service_time * factor`. The fault's factor applies if the fault was active at that time and
+    /// the job had already arrived. If no factor applies, the result is 1.
     pub fn slowness_at_start(
         &self,
         node: &str,
@@ -178,7 +178,7 @@ fn slowed_nodes(fault: &FaultInterval) -> impl Iterator<Item = (&str, f64)> {
     entries.filter_map(|(node, factor)| Some((node.as_str()?, factor.as_int()? as f64)))
 }
 
-/// Reports acknowledged jobs that no worker ran, or that did not run on the worker named in the reply.
+/// Reports each acknowledged job that never ran, or that ran on a different worker than its reply claims.
 pub(super) fn report_lost_jobs(findings: &mut Findings, log: &JobLog<'_>, faults: &Faults) {
     let (mut lost, mut wrong_worker) = (Vec::new(), Vec::new());
     for job in log.jobs.values() {
@@ -214,7 +214,8 @@ pub(super) fn report_lost_jobs(findings: &mut Findings, log: &JobLog<'_>, faults
     CATALOG.report(findings, "wrong-worker", wrong_worker);
 }
 
-/// Reports jobs that ran more than once. A repetition is excused if a fault affected any worker that ran the job.
+/// Reports jobs that ran more than once. A repetition is allowed if a fault affected one of the job's workers while the
+/// job was pending.
 pub(super) fn report_repeated_jobs(findings: &mut Findings, log: &JobLog<'_>, faults: &Faults) {
     let mut examples = Vec::new();
     for (id, executors) in &log.execution_counts {

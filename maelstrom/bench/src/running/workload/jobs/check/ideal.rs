@@ -1,8 +1,10 @@
 //! Simulates an ideal scheduler. The checker uses it as a baseline for the scheduling policy of the real nodes.
 //!
 //! Each worker has a number of *slots*, and each slot runs one job at a time. A slot's *slowness* multiplies the time
-//! that a job needs: 1 is full speed, and 2 is half speed. A job's *slowdown* is its latency divided by its service
-//! time.
+//! that a job needs: 1 is full speed, and 2 is half speed.
+//!
+//! A job's *service time* is how long the job would take if it ran without interruption on the slot where it started.
+//! Its *slowdown* is its latency divided by its service time.
 //!
 //! The ideal scheduler knows the size of each arriving job and the speed of each worker. It manages all slots of the
 //! cluster as one pool, and can preempt, move and resume jobs instantly. It always runs the jobs with the least
@@ -10,12 +12,13 @@
 //! time (SRPT; Schrage 1968).
 //!
 //! On a single server, SRPT minimizes the mean latency. Real nodes are unlikely to do better, because they cannot
-//! foresee arrivals, cannot preempt a job, and must coordinate through messages. In practice, the slowdowns under SRPT
-//! are therefore a lower bound, although this is not guaranteed at every percentile.
+//! foresee arrivals, cannot preempt a job, and must coordinate through messages. The slowdowns under SRPT therefore
+//! serve as a lower bound. This bound holds in practice, but is not guaranteed at every percentile.
 
 use super::pool::{Job, Pool, earliest};
 
-/// The tolerance for rounding errors, in seconds. A job with no more remaining work than this counts as finished.
+/// The tolerance for rounding errors, in seconds. A job counts as finished once its remaining work is within this
+/// tolerance.
 const WORK_EPSILON: f64 = 1e-9;
 
 /// A job that has arrived but has not finished.
@@ -32,8 +35,8 @@ pub(super) fn slowdowns(jobs: &[Job], pool: Pool) -> Vec<f64> {
     slowdowns
 }
 
-/// Runs the jobs and returns their slowdowns in completion order. A job's service time is the time that the job would
-/// take at the speed of its first slot. The slowdowns of the real nodes use the same definition.
+/// Runs the jobs and returns their slowdowns in completion order. A job's service time depends only on the speed at
+/// which the job starts to run. The checker uses the same definition for the real nodes.
 fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
     // The active jobs are sorted by remaining work, and the slots from fastest to slowest. The job at index `i` runs on
     // slot `i`, and the jobs beyond the last slot wait.

@@ -1,13 +1,14 @@
 //! The checker for the jobs workload. It checks that every job ran exactly once, and that every job took at least its
 //! *service time*. The service time is how long a worker needs to run the job.
 //!
-//! At the end of a run, the workers report which jobs they executed. A killed worker forgets its jobs and cannot report
-//! them, so the checker does not count those jobs as lost.
+//! At the end of a run, the workers report which jobs they executed. A worker that was killed has forgotten its earlier
+//! jobs, so the checker does not count those jobs as lost when the report omits them.
 //!
 //! The checker also verifies that no worker exceeded its capacity. A worker has a fixed number of *slots*, and each
 //! slot runs one job at a time. A job's exact start time is unknown, so this check uses only the interval in which the
-//! job must have been running. For example, suppose that a 20 ms job arrives at time 0 and completes at 25 ms. It
-//! started at 5 ms at the latest, and ended at 20 ms at the earliest, so that interval is [5 ms, 20 ms].
+//! job must have been running. For example, suppose that a client submits a 20 ms job at time 0, and gets the reply at
+//! 25 ms. The job started at 5 ms at the latest, and ended at 20 ms at the earliest. It must therefore have been
+//! running from 5 ms to 20 ms.
 
 mod central;
 mod evidence;
@@ -35,7 +36,7 @@ use crate::workload::findings::{
     AnomalyCatalog, Report, impl_analysis_from_report, optional_metric,
 };
 
-/// The chart shows the average utilization of each worker over intervals of this length.
+/// The chart of slot usage averages its values over intervals of this length.
 const CHART_BUCKET: Duration = Duration::from_millis(500);
 
 const CATALOG: AnomalyCatalog = AnomalyCatalog::for_workload("jobs");
@@ -44,8 +45,8 @@ const CATALOG: AnomalyCatalog = AnomalyCatalog::for_workload("jobs");
 #[derive(Clone, Debug)]
 pub struct JobsAnalysis {
     report: Report,
-    /// The sorted slowdowns (latency divided by service time) of all jobs. An unanswered job is treated as if it had
-    /// completed at the end of the run.
+    /// The slowdowns of all jobs, in ascending order. A job's *slowdown* is its latency divided by its service time. An
+    /// unanswered job is treated as if it had completed at the end of the run.
     slowdowns: Vec<f64>,
     /// The sorted slowdowns of the answered jobs.
     answered_slowdowns: Vec<f64>,
@@ -53,8 +54,8 @@ pub struct JobsAnalysis {
     unanswered_count: usize,
     /// The sorted slowdowns under the ideal scheduler, a simulated baseline that can preempt jobs.
     ideal_slowdowns: Vec<f64>,
-    /// The p99 slowdown under the best *central* scheduler. Central schedulers are simulated baselines too. They
-    /// control all slots of the cluster, but cannot preempt jobs.
+    /// The p99 slowdown under the best of several *central* schedulers. A central scheduler is a simulated baseline
+    /// that controls all slots of the cluster but cannot preempt jobs.
     central_p99: Option<f64>,
     /// The slot utilization of each worker.
     utilization: BTreeMap<String, f64>,
@@ -143,11 +144,11 @@ fn capacities(settings: &Settings) -> BTreeMap<String, Capacity> {
         .collect()
 }
 
-/// Returns a job's slowdown, which is its latency divided by its service time. Returns `None` if the reply names an
-/// unknown worker, or if the service time is zero.
+/// Returns a job's slowdown, which is its latency divided by its service time. Returns `None` if the reply to the job
+/// names an unknown worker, or if the service time is zero.
 ///
-/// The service time depends on how fast the worker was when the job started. For an unanswered job, the latency extends
-/// to the end of the run, and the service time assumes a worker at full speed.
+/// The service time depends on how fast the worker was when the job started. An unanswered job is treated as if a
+/// worker at full speed had completed it at the end of the run.
 fn slowdown(
     job: &Job<'_>,
     run_end: Duration,
@@ -234,7 +235,8 @@ fn charts(executions: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
     ]
 }
 
-// The anomaly `no-final-answer` proves nothing if the run was interrupted.
+// The anomaly `no-final-answer` means that a worker did not report which jobs it ran. That proves nothing if the run
+// was interrupted.
 impl_analysis_from_report!(JobsAnalysis, requires_complete_run: "no-final-answer");
 
 impl JobsAnalysis {
@@ -245,9 +247,8 @@ impl JobsAnalysis {
 
     /// Returns the `q`-quantile of the slowdowns of the answered jobs.
     ///
-    /// If the node that received a job goes down, no scheduling policy can answer that job. This metric excludes such
-    /// jobs. But it also excludes the jobs that the policy itself lost, so read it together with
-    /// [`unanswered`](JobsAnalysis::unanswered).
+    /// This metric leaves out all unanswered jobs. If a job's node goes down, no scheduling policy can answer that job.
+    /// But a bad policy can lose jobs too, so also check [`unanswered`](JobsAnalysis::unanswered).
     pub fn answered_slowdown(&self, q: f64) -> Option<f64> {
         quantile(&self.answered_slowdowns, q)
     }

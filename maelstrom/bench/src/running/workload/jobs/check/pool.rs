@@ -15,9 +15,9 @@ use super::evidence::{Faults, JobLog};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Job {
     pub arrival: f64,
-    /// The number of seconds that the job takes at full speed.
+    /// The job's running time at full speed, in seconds.
     pub work: f64,
-    /// The job's size in the workload's units of work. `work` is proportional to it.
+    /// The job's size, in the workload's abstract units. The running time is proportional to the size.
     pub units: u64,
 }
 
@@ -25,7 +25,7 @@ pub(super) struct Job {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Slot {
     worker: usize,
-    /// The factor by which this slot is slower than full speed. For example, a job takes twice as long at 2.0.
+    /// The factor by which this slot is slower than full speed. For example, 2.0 means that a job takes twice as long.
     pub slowness: f64,
 }
 

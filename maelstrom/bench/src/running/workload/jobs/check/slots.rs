@@ -11,7 +11,7 @@ use super::CATALOG;
 use super::evidence::Job;
 use crate::check::findings::{Example, Findings, cite_without_process};
 
-/// The allowed error of a timestamp, which may be taken slightly before or after the event that it records.
+/// The allowed error in a timestamp. A timestamp may be taken slightly before or after the event that it records.
 const TOLERANCE: Duration = Duration::from_millis(2);
 
 /// The lengths of the time windows that `find_excess_work` examines.
@@ -89,7 +89,7 @@ impl<'a> Execution<'a> {
     }
 }
 
-/// Finds a moment at which the number of jobs that were certainly running exceeds the worker's number of slots.
+/// Finds a moment at which the worker was certainly running more jobs than it has slots.
 fn find_excess_concurrency(
     worker: &str,
     executions: &[&Execution<'_>],

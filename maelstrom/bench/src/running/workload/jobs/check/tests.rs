@@ -10,8 +10,8 @@ use crate::check::{Analysis, Verdict};
 use crate::workload::Jobs;
 use eddy_judge::notation::history;
 
-/// Runs the checker on a history. The cluster has three nodes with one slot each, and one unit of work takes 5 ms. An
-/// entry may specify its `:time` in nanoseconds. By default, entries are 10 ms apart.
+/// Runs the checker on a history. The cluster has three nodes with one slot each, and one unit of work takes 5 ms. Each
+/// line of `text` is a history entry, with an optional `:time` in nanoseconds. By default, entries are 10 ms apart.
 fn analyze(text: &str) -> JobsAnalysis {
     let mut settings = Settings::new(&Jobs, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     settings.options.set("capacities", "1");
@@ -31,8 +31,8 @@ fn assert_valid(text: &str) {
     assert_eq!(analysis.verdict(), Verdict::Valid, "{analysis:#?}");
 }
 
-/// Returns the history entries for one job. The job arrives at `arrival_ms`, and the client receives the reply at
-/// `end_ms`. The reply says that `worker` ran the job.
+/// Returns the history entries for one job, which needs `units` units of work. The job arrives at `arrival_ms`, and the
+/// client receives the reply at `end_ms`. The reply says that `worker` ran the job.
 fn job(process: u32, id: &str, units: u32, worker: &str, arrival_ms: u32, end_ms: u32) -> String {
     let fields = format!(":job \"{id}\" :units {units} :node \"n0\"");
     format!(
@@ -41,8 +41,8 @@ fn job(process: u32, id: &str, units: u32, worker: &str, arrival_ms: u32, end_ms
     )
 }
 
-/// Returns the history entries for a node's *final report*, which lists the jobs that the node executed. Each element
-/// of `jobs` is a job ID and an execution count, such as `["j1" 1]`.
+/// Returns the history entries for a node's *final report*, which lists the jobs that the node executed. `jobs` has one
+/// pair per job: the job's ID and the number of times that it ran, such as `["j1" 1]`.
 fn final_report(node: &str, jobs: &str) -> String {
     let process = &node[1..];
     format!(
@@ -59,11 +59,11 @@ fn acknowledged_job_must_have_been_executed() {
         anomalies(&(entries.clone() + &final_report("n1", ""))),
         ["lost"]
     );
-    // A job does not count as lost if its worker sent no final report.
+    // A job does not count as lost if the history has no final report from its worker.
     let other_job = job(1, "j2", 2, "n2", 20, 32);
     let without_n1_report = entries.clone() + &other_job + &final_report("n2", "[\"j2\" 1]");
     assert_valid(&without_n1_report);
-    // A killed worker forgets which jobs it ran.
+    // A killed worker forgets which jobs it ran, so its final report is allowed to omit j1.
     let kill = "nemesis info kill :one :time 20000000\n\
                 nemesis info kill {\"n1\" :killed} :time 20000000\n";
     assert_valid(
@@ -105,6 +105,7 @@ fn latency_below_service_time_is_an_anomaly() {
 
 #[test]
 fn worker_with_one_slot_runs_one_job_at_a_time() {
+    // Each job has 20 units of work, so it takes 100 ms.
     let two_jobs = |first_end, second_end| {
         let [a, b] = [
             job(0, "j1", 20, "n1", 0, first_end),
@@ -146,7 +147,7 @@ fn repeated_execution_is_allowed_only_under_faults() {
              nemesis info pause {{\"{node}\" :paused}} :time 1000000\n"
         )
     };
-    // A fault excuses the repetition only if it affects n1 or n2, the workers that ran the job.
+    // The job ran on n1 and n2, so only a fault that affects one of them can justify the second execution.
     assert_valid(&(pause("n2") + &entries + &final_reports));
     let partition = "nemesis info start-partition :one-way :time 1000000\n\
                nemesis info start-partition [:isolated {\"n0\" #{\"n2\"}}] :time 1000000\n";
@@ -155,7 +156,7 @@ fn repeated_execution_is_allowed_only_under_faults() {
         anomalies(&(pause("n0") + &entries + &final_reports)),
         ["repeated"]
     );
-    // Two partitions overlap, and only one of them heals. The remaining partition may still affect the worker.
+    // Two partitions are active at once, and only one of them heals. The other can still affect n2.
     let heal = "nemesis info stop-partition nil :time 2000000\n\
                   nemesis info stop-partition :network-healed :time 2000000\n";
     let entries = job(0, "j1", 2, "n1", 10, 22);
@@ -165,7 +166,8 @@ fn repeated_execution_is_allowed_only_under_faults() {
         anomalies(&(both_healed + &entries + &final_reports)),
         ["repeated"]
     );
-    // A delayed message may arrive up to 2 s after the fault has ended, so the fault excuses a repetition until then.
+    // The `delays` fault ends at 5 ms, but a delayed message can arrive up to 2 s later. Until then, the job is allowed
+    // to run twice.
     let delays = "nemesis info start-delays 0.1 :time 0\n\
                   nemesis info start-delays :done :time 0\n\
                   nemesis info stop-delays nil :time 5000000\n\
@@ -201,7 +203,7 @@ fn missing_final_report_is_an_anomaly() {
 
 #[test]
 fn slowdown_accounts_for_worker_speed() {
-    // At full speed, four units take 20 ms. Under `slow_fault`, they take 100 ms.
+    // At full speed, four units take 20 ms. `slow_fault` makes n1 five times slower, so they take 100 ms.
     let entries = job(0, "j1", 4, "n1", 0, 40) + &final_report("n1", "[\"j1\" 1]");
     assert_eq!(analyze(&entries).slowdown(0.5), Some(2.0));
     let slow_fault = "nemesis info slow :one :time 0\nnemesis info slow {\"n1\" 5} :time 0\n";
@@ -218,12 +220,13 @@ fn slowdown_uses_worker_speed_at_job_start() {
     let recovery = "nemesis info recover-speed :all :time 150000000\n\
                     nemesis info recover-speed {\"n1\" 1} :time 150000000\n";
     let final_reports = final_report("n1", "[\"j1\" 1]");
-    // Until 150 ms, the worker needs 100 ms for this job instead of 20 ms. The job completes at 200 ms, so the checker
-    // infers that it started at 100 ms, while the worker was slow. The slowdown is 200 / 100.
+    // The job takes 100 ms if it starts before the worker recovers at 150 ms, and 20 ms otherwise. It completes at
+    // 200 ms, so the checker infers that it started at 100 ms, while the worker was slow. The slowdown is 200 / 100.
     let entries =
         slow_fault.to_owned() + &job(0, "j1", 4, "n1", 0, 200) + recovery + &final_reports;
     assert_eq!(analyze(&entries).slowdown(0.5), Some(2.0));
-    // This job completes at 260 ms, so it must have started after the worker recovered. The slowdown is 260 / 20.
+    // This job completes at 260 ms. It takes at most 100 ms, so it must have started after the worker recovered. The
+    // slowdown is 260 / 20.
     let entries =
         slow_fault.to_owned() + &job(0, "j1", 4, "n1", 0, 260) + recovery + &final_reports;
     assert_eq!(analyze(&entries).slowdown(0.5), Some(13.0));
@@ -236,7 +239,8 @@ fn unanswered_job_counts_as_waiting_until_run_ends() {
     let other_job = job(1, "j2", 2, "n1", 400, 410) + &final_report("n1", "[\"j2\" 1]");
     let analysis = analyze(&(unanswered_job.to_owned() + &other_job));
     assert_eq!(analysis.unanswered(), 1);
-    // The run ends at 410 ms and each job's service time is 10 ms, so j1 has a slowdown of 41.
+    // The checker treats the last job's completion, at 410 ms, as the end of the run. The service time of j1 is 10 ms,
+    // so its slowdown is 410 / 10.
     assert_eq!(analysis.slowdowns, [1.0, 41.0]);
 }
 

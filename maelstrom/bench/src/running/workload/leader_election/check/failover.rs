@@ -11,18 +11,18 @@ use crate::workload::Settings;
 /// Returns the failover times, sorted.
 ///
 /// A *claim* is a reply in which a node reports itself as the leader. A *failover* starts with a fault that affects the
-/// leader. It ends with the first claim that has a new leader or a new term. If several faults precede that claim, only
-/// the first fault counts.
+/// leader. It ends with the next claim that names a new leader or a new term. If several faults affect the leader
+/// before that claim, the failover is measured from the first fault.
 ///
 /// A fault causes no failover if the leader survives it. The leader has survived if it repeats its old claim after the
-/// fault has ended, but before any claim with a new leader or term.
+/// fault has ended, and no new leader or term has appeared in the meantime.
 pub(super) fn failover_times(
     history: &History,
     replies: &[Reply<'_>],
     settings: &Settings,
 ) -> Vec<Duration> {
-    // Ignore claims in the run's final phase. That phase starts only after a pause in which the cluster can recover,
-    // and the pause would inflate the failover time.
+    // Ignore claims in the run's final phase. Before that phase, the clients wait for the cluster to recover. This wait
+    // would inflate the failover time.
     let claims = replies.iter().filter(|reply| reply.is_claim());
     let mut claims: Vec<&Reply<'_>> = claims
         .filter(|claim| !claim.invocation.is_final())
@@ -30,6 +30,7 @@ pub(super) fn failover_times(
     claims.sort_by_key(|claim| claim.completion.index);
     let mut faults = fault_intervals(history);
     faults.sort_by_key(|fault| fault.index);
+    // The duration of each failover, keyed by the history index of the claim that ends it.
     let mut times_by_claim_index: BTreeMap<usize, Duration> = BTreeMap::new();
     for fault in &faults {
         let affected_nodes = nodes_affected_by(fault, settings.nodes.len());

@@ -34,7 +34,7 @@ pub(super) fn report_two_leaders_in_one_term(findings: &mut Findings, replies: &
     CATALOG.report(findings, "two-leaders-in-a-term", examples.collect());
 }
 
-/// Reports every pair of nodes whose tenures must have overlapped in time.
+/// Reports every case in which the claims prove that two nodes were leaders at the same time.
 pub(super) fn report_split_brain(findings: &mut Findings, tenures: &[Tenure], history: &History) {
     let mut examples = Vec::new();
     for (i, a) in tenures.iter().enumerate() {
@@ -87,8 +87,8 @@ pub(super) fn report_decreasing_terms(findings: &mut Findings, replies: &[Reply<
         by_completion.sort_by_key(|reply| reply.completion.index);
         let mut by_completion = by_completion.into_iter().peekable();
         let mut highest_term_reply: Option<&Reply<'_>> = None;
-        // This loop visits the replies in the order in which their queries were invoked. Of the replies that arrived
-        // before the current query was invoked, `highest_term_reply` has the highest term.
+        // Visit the queries in invocation order. Compare each query's reply with the replies that arrived before the
+        // query began. Among those earlier replies, `highest_term_reply` has the highest term.
         for reply in by_invocation {
             while let Some(earlier) = by_completion
                 .next_if(|candidate| candidate.completion.index < reply.invocation.index)

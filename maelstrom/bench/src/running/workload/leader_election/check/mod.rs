@@ -3,9 +3,9 @@
 //! The checker sees only the nodes' replies, and reports only what those replies prove. A *claim* is a reply in which a
 //! node reports itself as the leader, and a *tenure* is one node's leadership in one term.
 //!
-//! A tenure's claims prove that the node was the leader during a certain interval. The interval starts when the first
-//! claim reaches its client. It ends when a client sends the query that produces the last claim. If the intervals of
-//! two different nodes overlap, the run has split brain.
+//! A tenure's claims prove that the node was the leader during a certain interval. The interval starts when a client
+//! receives the tenure's first claim. It ends when a client sends the last query that the node answers with a claim. If
+//! the intervals of two different nodes overlap, the run has a split brain.
 
 mod failover;
 mod findings;
@@ -111,7 +111,7 @@ fn parse_reply<'a>(
     })
 }
 
-// An interrupted run can show the anomaly `no-agreement` even if the nodes are correct.
+// The anomaly `no-agreement` requires a complete run, because an interrupted run can show it even with correct nodes.
 impl_analysis_from_report!(LeaderElectionAnalysis, requires_complete_run: "no-agreement");
 
 impl LeaderElectionAnalysis {
@@ -125,14 +125,14 @@ impl LeaderElectionAnalysis {
         self.split_brain_time
     }
 
-    /// Returns the total time without a proven leader. Only the time between the first and the last query of the run's
-    /// main phase counts.
+    /// Returns the total time without a proven leader. The measurement covers the run's main phase, from its first
+    /// query to its last.
     pub fn leaderless(&self) -> Duration {
         self.leaderless_time
     }
 
     /// Returns the duration of each failover, in ascending order. A failover starts when a leader is killed, paused or
-    /// cut off from a majority. It ends with the first claim of another tenure.
+    /// cut off from a majority. It ends when a node claims leadership and thereby starts a new tenure.
     pub fn failovers(&self) -> &[Duration] {
         &self.failovers
     }
@@ -159,6 +159,7 @@ fn chart(tenures: &[Tenure]) -> Chart {
         row: tenure.leader.clone(),
         label: format!("term {}", tenure.term),
         from: tenure.from,
+        // `to` can precede `from`, for example if the tenure has only one claim.
         to: tenure.to.max(tenure.from),
         wrong: overlaps(tenure),
     });

@@ -1,8 +1,8 @@
 //! Finds the times at which two nodes were the leader at once, and the times without a known leader.
 //!
-//! Clients send *queries* that ask a node who the leader is. A *claim* is a query whose reply names the replying node
-//! itself. A *tenure* is one node's leadership in one term. A node's claims prove that its tenure covered a certain
-//! interval.
+//! Clients send *queries* that ask a node who the leader is. If the node replies that it is the leader itself, the
+//! query is a *claim*. A *tenure* is one node's leadership in one term. A tenure must have lasted at least from its
+//! first claim to its last claim.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -73,8 +73,8 @@ pub(super) fn time_with_two_leaders(tenures: &[Tenure]) -> Duration {
     union_length(overlaps)
 }
 
-/// Returns the total time that no tenure is proven to cover. Only the time between the first and the last query counts.
-/// The final queries, which follow the main part of the run, are ignored.
+/// Returns the total time during which no node is proven to have been the leader. Only the main phase of the run
+/// counts, from its first query to its last. Queries that are marked as final come after that phase.
 pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Duration {
     let queries = history
         .clients()

@@ -1,10 +1,10 @@
-//! Tests the leader-election checker. Each anomaly has a minimal history that shows it, and a similar history that is
-//! valid.
+//! Tests the leader-election checker. Each anomaly is tested with a minimal invalid history and a similar valid
+//! history.
 //!
 //! A *query* asks a node for the current leader and term. A *claim* is a reply in which a node names itself as the
-//! leader. A *tenure* is one node's leadership in one term. The checker counts a tenure from the completion of its
-//! first claim to the invocation of its last claim. A *failover* lasts from a fault that affects the leader until the
-//! first claim of a new tenure.
+//! leader. A *tenure* is one node's leadership in one term. For the checker, a tenure starts when its first claim
+//! completes, and ends when its last claim is invoked. A *failover* starts when a fault affects the leader, and ends
+//! with the first claim of a new tenure.
 //!
 //! The entries of each history are numbered from 0, and are 10 ms apart.
 
@@ -105,7 +105,7 @@ fn term_must_have_only_one_leader() {
 fn node_term_must_not_decrease() {
     let decreasing = queries(&["n0 n1 2", "n0 n0 1"]);
     assert_eq!(anomalies(&check(&decreasing)), ["term-went-back"]);
-    // A different node may still report the lower term.
+    // Terms are compared per node, so n2 may report term 1 after other nodes have reported term 2.
     let lagging_node = queries(&["n1 n1 2", "n0 n1 2", "n2 n0 1"]);
     assert_eq!(check(&lagging_node).verdict(), Verdict::Valid);
 }
@@ -117,7 +117,7 @@ fn concurrent_replies_may_report_terms_in_any_order() {
                 3 invoke leader \"n0\"\n\
                 0 ok leader {:node \"n0\" :leader \"n1\" :term 2}\n\
                 3 ok leader {:node \"n0\" :leader \"n2\" :term 1}\n";
-    // Add a claim, because the verdict would be unknown without one.
+    // Add a claim. The verdict is unknown if no node ever claims to be the leader.
     let claim = queries(&["n1 n1 2"]);
     assert_eq!(check(&(text.to_owned() + &claim)).verdict(), Verdict::Valid);
 }

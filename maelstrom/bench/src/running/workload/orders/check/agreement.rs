@@ -1,4 +1,5 @@
-//! Checks that all nodes return the same state in the *final reads*, which query every node at the end of a run.
+//! Checks that all nodes return the same state in the *final reads*, which query every node at the end of a run. This
+//! check belongs to the `orders` workload, which models an online shop.
 
 use super::CATALOG;
 use super::ledger::{CompletedRead, Ledger, reply_status};
@@ -10,8 +11,8 @@ use crate::workload::findings::{example_at, string_field, unanswered_requests};
 /// requests and replies in `history`.
 pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<'_>) {
     let mut examples = Vec::new();
-    // An order or restock with an unknown outcome may take effect between two final reads. The reads may therefore
-    // differ by up to the total quantity of all such operations.
+    // If the outcome of an order or a restock is unknown, that operation may take effect between two final reads. The
+    // reads may therefore differ by up to the total quantity of all such operations.
     for (reads, field, subject) in [
         (&ledger.stock_reads, "stock", "stock"),
         (&ledger.statistics_reads, "sold", "statistics"),

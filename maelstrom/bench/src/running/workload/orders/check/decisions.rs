@@ -1,9 +1,9 @@
-//! Checks the decisions and payments of orders. Once a node has acknowledged a decision or a payment, later reads must
-//! see it, and it must never change.
+//! Checks each order's decision and payments. Once a node has acknowledged a decision or a payment, that result must
+//! never change, and all later reads must reflect it.
 //!
 //! An order's *decision* is whether the order was accepted or rejected. A payment that arrives before the decision is
-//! *held* until the order is decided. A payment is *captured* when it takes effect, which makes the order `paid`. An
-//! order's `evidence` is the list of replies that show its decision, earliest first.
+//! *held* until the order is decided. A payment is *captured* when it takes effect, which makes the order `paid`.
+//! `Order::evidence` lists the replies that reveal an order's decision, earliest first.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ const ANOMALIES: [&str; 6] = [
     "stale-status",
 ];
 
-/// The examples of each anomaly, collected one order at a time.
+/// The examples of each anomaly, keyed by the anomaly's name.
 #[derive(Default)]
 pub(super) struct OrderAnomalies(BTreeMap<&'static str, Vec<Example>>);
 
@@ -54,8 +54,8 @@ impl OrderAnomalies {
         self.0.is_empty()
     }
 
-    /// Adds an example of `anomaly` that cites `replies` as proof. `explain` receives one description per reply, and
-    /// returns the example's text.
+    /// Adds an example of `anomaly`, and cites `replies` as proof. The callback `explain` receives one description per
+    /// reply, and returns the example's text.
     fn add_example<const N: usize>(
         &mut self,
         anomaly: &'static str,
@@ -80,6 +80,7 @@ impl OrderAnomalies {
                 format!("order {id} was accepted ({a}) and rejected ({b})")
             });
         }
+        // A decision is a *phantom* if it was reported before any request for the order could have taken effect.
         if let Some(first) = order.evidence.first()
             && order
                 .attempts
@@ -154,7 +155,7 @@ impl OrderAnomalies {
         }
     }
 
-    /// Checks the replies to all attempts at one payment, including retries.
+    /// Checks the replies to one payment request and to all of its retries.
     fn check_payment_replies(
         &mut self,
         order_payments: &OrderPayments<'_, '_>,
@@ -221,8 +222,8 @@ struct OrderPayments<'l, 'a> {
 
 impl<'l, 'a> OrderPayments<'l, 'a> {
     /// Finds a payment that was certainly captured before the history index `index`. Returns the payment's ID and the
-    /// reply that proves the capture. A `paid` reply is such a proof. So is a `held` reply, if the order was accepted
-    /// before `index`.
+    /// reply that proves the capture. A `paid` reply always proves a capture. A `held` reply proves a capture if the
+    /// order was accepted before `index`.
     fn payment_captured_before(&self, index: HistoryIndex) -> Option<(&'l str, &'a Operation)> {
         let acceptance = self.order.evidence_for(Decision::Accepted);
         let is_accepted = acceptance.is_some_and(|evidence| evidence.completion.index < index);

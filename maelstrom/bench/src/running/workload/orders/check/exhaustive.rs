@@ -1,5 +1,6 @@
-//! Tests the checker of the `orders` workload, an online shop, against an exhaustive search for a linearization. In the
-//! generated histories, each order is for a single product, and every operation has a known outcome.
+//! Tests the checker of the `orders` workload, which models an online shop. The checker's verdict must match the result
+//! of an exhaustive search for a linearization. In the generated histories, each order is for a single product, and
+//! every operation has a known outcome.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +28,8 @@ struct Request {
 #[derive(Clone, Copy, Debug)]
 struct Call {
     request: Request,
-    /// For an order, 1 if it was accepted and 0 if it was rejected. For a read, the stock. For a restock, always 0.
+    /// For an order, 1 if it was accepted and 0 if it was rejected. For a read, the quantity in stock. For a restock,
+    /// always 0.
     result: i64,
     /// The position of the invocation in the history.
     invoked: usize,
@@ -212,6 +214,6 @@ fn verdict_matches_an_exhaustive_search() {
     outcome.unwrap();
     assert!(
         (500..1500).contains(&invalid_count.get()),
-        "{invalid_count:?} histories are wrong"
+        "{invalid_count:?} histories are invalid"
     );
 }

@@ -1,6 +1,6 @@
-//! Indexes a history of the `orders` workload, in which clients place orders, pay for them and restock products. Every
-//! order, payment and restock has an ID. For each ID, the index (the *ledger*) holds the requests that were sent and
-//! the facts that the replies prove.
+//! Organizes a history of the `orders` workload into a *ledger*. In this workload, clients place orders, pay for them
+//! and restock products. Every order, payment and restock has an ID. The ledger groups the requests and replies by that
+//! ID.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ impl Decision {
     }
 }
 
-/// A request and its completion, if any.
+/// A single request. `completion` is `None` if the request was still pending when the history ended.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Attempt<'a> {
     pub invocation: &'a Operation,
@@ -51,7 +51,7 @@ impl<'a> Attempt<'a> {
     }
 }
 
-/// A request and its retries. They share an ID, so together they may take effect at most once.
+/// A request and its retries. They all have the same ID, so a correct system applies at most one of them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Attempts<'a>(pub Vec<Attempt<'a>>);
 
@@ -126,8 +126,8 @@ impl Order<'_> {
             .map(|evidence| evidence.completion.index)
     }
 
-    /// Returns whether the order may have been accepted. This is `false` if a reply shows a rejection. Otherwise it is
-    /// `true` if a reply shows an acceptance, or if an attempt to place the order may have taken effect.
+    /// Returns whether the order may have been accepted. A reply that shows a rejection rules this out. Otherwise, it
+    /// is enough that a reply shows an acceptance, or that an attempt to place the order may have taken effect.
     pub fn may_be_accepted(&self) -> bool {
         self.evidence_for(Decision::Rejected).is_none()
             && (self.attempts.earliest_effect_index().is_some()

@@ -1,13 +1,13 @@
-//! An exact linearizability check for each customer order and each product.
+//! An exact linearizability check for a shop. It checks each customer order and each product separately.
 //!
 //! The modules [`stock`](super::stock) and [`decisions`](super::decisions) examine one reply at a time, and give each
-//! anomaly a specific name. However, replies that are each plausible may still contradict one another. This module
-//! therefore searches for a linearization of the operations on each order. It does the same for each product, provided
-//! that all operations on the product have known outcomes.
+//! anomaly a specific name. However, replies that look correct in isolation may still contradict one another. This
+//! module therefore searches for a linearization of the operations on each order. It does the same for each product,
+//! provided that all operations on the product have known outcomes.
 //!
-//! An order has one *line* per product. The order's *decision* is whether it is accepted or rejected. A `Ledger` is an
-//! index of the history's operations. A *call* is an operation in the form that the linearizability search takes as
-//! input.
+//! An order has one *line* (line item) per product. The shop's *decision* either accepts or rejects the order. A
+//! `Ledger` groups the history's operations by order, payment and product. This module converts those operations to
+//! *calls*, the input of the linearizability search.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -93,8 +93,9 @@ type StockCalls<'a> = (Vec<Call<StockOp>>, Vec<&'a Operation>);
 
 /// Returns the calls on each product. A product is omitted if any of its operations has an unknown outcome.
 ///
-/// Rejections are included only if every order is for a single product. If some order has several products, a rejection
-/// has two other possible causes: a shortage of a different product, or a temporary reservation by another order.
+/// Rejections are included only if every order is for a single product. Otherwise, a rejection does not prove that this
+/// product's stock was too low. A different product may have run out, or another order may have reserved the stock
+/// temporarily.
 fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
     let mut products: BTreeMap<&str, StockCalls<'a>> = BTreeMap::new();
     let mut excluded_products = Vec::new();
@@ -110,6 +111,8 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
         replies.push(reply);
     };
     for restock in ledger.restocks.values() {
+        // A client may retry a request, so there can be several attempts. Skip the restock if every attempt definitely
+        // failed.
         let Some(first_invocation) = restock.attempts.earliest_effect_index() else {
             continue;
         };
@@ -316,7 +319,7 @@ fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
             );
             if reply.is_some_and(|reply| reply_status(reply) != "held") {
                 // The node may have held the payment at first, and replied only after the order was decided. Add a
-                // second call to model the moment when the hold began. This extra call has no result.
+                // second call, with an unknown result, to model the start of the hold.
                 add_call(invoked, reply, OrderOp::Pay(payment, None));
             }
         }

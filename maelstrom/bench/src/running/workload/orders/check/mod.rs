@@ -1,14 +1,15 @@
 //! The checker for the `orders` workload, in which clients restock products, place orders and pay for them. An order's
 //! *decision* is whether it was accepted or rejected.
 //!
-//! Module [`ledger`] indexes the history by the IDs of orders, restocks and payments. Module [`movements`] computes
-//! lower and upper bounds on each product's stock throughout the history. The remaining modules check these properties:
+//! The [`ledger`] module indexes the history by the IDs of orders, restocks and payments. The [`movements`] module
+//! computes lower and upper bounds on each product's stock throughout the history. The remaining modules check these
+//! properties:
 //!
-//! - [`stock`] and [`readings`]: stock reads and decisions are consistent with those bounds.
+//! - [`stock`] and [`readings`]: every decision and every read of the stock is consistent with those bounds.
 //! - [`decisions`]: once a decision or payment is acknowledged, later reads see it, and it never changes.
 //! - [`agreement`]: all nodes agree at the end.
-//! - [`linear`]: the operations on each order are linearizable. So are the operations on each product, if they all have
-//!   known outcomes.
+//! - [`linear`]: the operations on each order are linearizable. The operations on a product must be linearizable too,
+//!   but this is checked only if all of their outcomes are known.
 
 mod agreement;
 mod decisions;
@@ -62,8 +63,8 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     stock::report_unjustified_rejections(&mut findings, &ledger, &totals);
     agreement::check(&mut findings, history, &ledger);
     readings::check_final_statistics(&mut findings, &ledger, &totals);
-    // Run the linearizability searches only if the simpler checks found nothing. The search on orders is skipped if
-    // module `decisions` found an anomaly. The search on products is skipped if any check found an anomaly.
+    // The linearizability searches run last. The search on orders is skipped if `OrderAnomalies::find` found an
+    // anomaly. The search on products is skipped if any check found one.
     if orders_are_consistent {
         linear::check_orders(&mut findings, &ledger);
     }
@@ -123,8 +124,8 @@ fn orders_per_second(history: &History) -> f64 {
     }
 }
 
-/// Returns two charts. The first shows each product's stock over time. The second shows the latency of orders, with and
-/// without faults.
+/// Returns two charts. The first shows each product's stock over time. The second compares the latency of orders during
+/// faults with their latency at other times.
 fn charts(history: &History, ledger: &Ledger<'_>) -> Vec<Chart> {
     let mut series = Vec::new();
     for product in ledger.products() {

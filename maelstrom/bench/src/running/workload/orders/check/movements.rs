@@ -1,8 +1,9 @@
 //! Computes bounds on each product's stock at any point in the history. A restock increases the stock, and a sale (an
 //! accepted order) decreases it.
 //!
-//! An operation counts as *possible* from its first request onward, because it may have taken effect. It counts as
-//! *certain* from its first successful reply onward. Every certain operation thus also counts as possible.
+//! A restock or sale counts as *possible* once its first request has been sent, because it may take effect at any time
+//! after that. It counts as *certain* once a successful reply has arrived. Every certain operation thus also counts as
+//! possible.
 //!
 //! The stock is at least the certain restocks minus the possible sales. It is at most the possible restocks minus the
 //! certain sales. Each of these four terms is a running total over the history.
@@ -116,9 +117,9 @@ impl StockTotals {
         (min.max(0), max)
     }
 
-    /// Returns the lowest stock that one order could have found between `start` and `end`. Assumes that every
-    /// concurrent order took all the units that it requested. The order's own request, `own_quantity`, is not
-    /// subtracted.
+    /// Returns the lowest stock that could have been available to an order between `start` and `end`. Assumes that
+    /// every concurrent order took all the units that it requested. `own_quantity` is the number of units that the
+    /// order itself requested. Those units are not subtracted from the stock.
     pub fn min_stock_between(
         &self,
         start: HistoryIndex,

@@ -1,7 +1,7 @@
 //! Checks the replies to `stock` and `statistics` requests in the orders workload.
 //!
-//! The `Ledger` summarizes the orders and restocks in the history. An order or restock may be concurrent with a read,
-//! or may have an unknown outcome. The checks therefore accept any result between a lower and an upper bound.
+//! A `Ledger` summarizes the history's orders and restock operations. Any of these may be concurrent with a read, or
+//! may have an unknown outcome. The checks therefore accept any result between a lower and an upper bound.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +12,8 @@ use crate::check::findings::{Example, Findings, cite_without_process};
 
 /// Reports each `stock` reply whose value is out of bounds.
 ///
-/// A wrong value at the end of the run gets a more specific diagnosis: a restock was lost, or a retried request was
-/// counted twice. If neither explains the value, the anomaly is called a *leak*.
+/// For a final read (one at the end of the run), this function also looks for a cause: either a restock was lost, or a
+/// retried request was counted twice. If neither explains the value, the anomaly is called a *leak*.
 pub(super) fn check_stock_reads(
     findings: &mut Findings,
     ledger: &Ledger<'_>,
@@ -53,8 +53,8 @@ pub(super) fn check_stock_reads(
     CATALOG.report_all(findings, by_anomaly, &anomalies);
 }
 
-/// Diagnoses a final `stock` that is outside `min..=max`. Returns the name of the most likely anomaly, and a
-/// description of the difference.
+/// Diagnoses a final read whose `stock` value is outside `min..=max`. Returns the name of the most likely anomaly, and
+/// a description of the surplus or deficit.
 fn diagnose_final_stock(
     ledger: &Ledger<'_>,
     product: &str,
@@ -103,8 +103,8 @@ fn diagnose_final_stock(
     }
 }
 
-/// Checks the `statistics` replies at the end of the run against the accepted orders, and reports any mismatch. A reply
-/// has two counters: the number of accepted orders and the number of units sold.
+/// Compares the final `statistics` replies with the accepted orders, and reports any mismatch. Each reply has two
+/// counters for a product: the number of accepted orders and the number of units sold.
 pub(super) fn check_final_statistics(
     findings: &mut Findings,
     ledger: &Ledger<'_>,

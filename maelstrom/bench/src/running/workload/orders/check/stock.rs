@@ -1,6 +1,7 @@
 //! Finds orders that were accepted although there was too little stock, or rejected although there was enough.
 //!
-//! An order consists of *lines*, each with a product and a quantity.
+//! An order consists of *lines*, each with a product and a quantity. A client may retry an order or a restock, so each
+//! can have several *attempts*. The `Ledger` lists the orders and restocks that appear in the history.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +26,7 @@ pub struct Oversold {
 #[non_exhaustive]
 pub struct Movement {
     /// An index into the history. For a restock, it points to the first attempt that may have taken effect. For an
-    /// order, it points to the first reply that shows that the order was accepted.
+    /// order, it points to the first reply that confirms the order's acceptance.
     pub operation: usize,
     /// The change in stock.
     pub change: i64,
@@ -65,8 +66,9 @@ impl Oversold {
     }
 }
 
-/// Reports every oversold product, and returns the first such product. A product is oversold if, at some point, more
-/// units had certainly been sold than could have been restocked.
+/// Reports every oversold product, and returns the first such product. The outcome of some operations is unknown, so
+/// the check compares two bounds. A product is oversold if the lower bound on its sales ever exceeds the upper bound on
+/// its restocks.
 pub(super) fn report_oversold(
     findings: &mut Findings,
     ledger: &Ledger<'_>,
@@ -124,7 +126,7 @@ fn describe_acceptance(id: &str, order: &Order<'_>, product: &str) -> String {
     }
 }
 
-/// Reports the orders that were rejected although there was certainly enough stock.
+/// Reports the orders that were rejected even though enough stock was available the whole time.
 pub(super) fn report_unjustified_rejections(
     findings: &mut Findings,
     ledger: &Ledger<'_>,
@@ -139,6 +141,7 @@ pub(super) fn report_unjustified_rejections(
             continue;
         };
         let end = rejection.completion.index;
+        // The lowest stock that this order could have found. The last argument excludes the order's own demand.
         let min_stock = |line: &Line<'_>| {
             totals_by_product[line.product].min_stock_between(start, end, line.quantity)
         };

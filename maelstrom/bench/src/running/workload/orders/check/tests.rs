@@ -2,8 +2,9 @@
 //! valid history.
 //!
 //! In these histories, `p0` is a product, `r1` a restock, `o1` an order and `y1` a payment. An order lists its items in
-//! the form `PRODUCT:QUANTITY`. A payment is *captured* when it takes effect, and its reply is then `paid`. A payment
-//! that arrives before its order is *held* until the order arrives.
+//! the form `PRODUCT:QUANTITY`. A payment that takes effect is said to be *captured*, and gets the answer `paid`. If a
+//! payment arrives before its order, the node *holds* the payment until the order arrives. A payment is `refunded` if
+//! its order was rejected or has already been paid.
 
 use super::*;
 use crate::check::{Analysis, Verdict};
@@ -11,8 +12,9 @@ use crate::workload::Orders;
 use eddy_judge::notation::history;
 
 /// Checks a sequential history. Each line is one operation, in the form `PROCESS FUNCTION ARGUMENTS [=> ANSWER]`. If
-/// the answer is omitted, the request timed out and its outcome is unknown. `=> refused` is a definite failure. Process
-/// *i* uses node *i* modulo 3. The prefix `final` marks a read in the final phase, after the faults have ended.
+/// the answer is omitted, the request timed out and its outcome is unknown. `=> refused` is a definite failure. The
+/// answer to `statistics` is the number of orders, followed by the number of units sold. Process *i* uses node *i*
+/// modulo 3. The prefix `final` marks a read in the final phase, after the faults have ended.
 fn analyze(lines: &[&str]) -> OrdersAnalysis {
     let text: String = lines.iter().map(|line| history_entries(line)).collect();
     let settings = Settings::new(&Orders, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
@@ -106,7 +108,7 @@ fn overselling_is_detected() {
         ["oversold"]
     );
     assert_valid(&[prefix[0], prefix[1], "1 order o2 p0:2 => accepted"]);
-    // A restock whose outcome is unknown may have happened.
+    // Restock r2 has an unknown outcome. It may have supplied enough stock for the second order.
     assert_valid(&[prefix[0], prefix[1], "0 restock r2 p0 5", second_order]);
     let refused = "0 restock r2 p0 5 => refused";
     assert_eq!(
@@ -250,8 +252,9 @@ fn held_payment_is_captured_when_order_is_accepted() {
     assert_valid(&[prefix[0], prefix[1], rejected, "1 pay o1 y1 => refunded"]);
 }
 
-/// The node holds payment y2, but later captures payment y1 instead. That is allowed only if y1 was invoked before the
-/// order, because the node may then have held y1 too.
+/// Payment y2 is held, so it should be captured when the order arrives. Payment y1 is captured instead. That is valid
+/// if y1 was invoked before the order, because y1 may have been held too. It is invalid if y1 was invoked after the
+/// order.
 #[test]
 fn payment_invoked_before_its_order_may_have_been_held() {
     let prefix = ["0 restock r1 p0 5 => ok", "1 pay o1 y2 => held"].map(history_entries);
@@ -304,7 +307,7 @@ fn unjustified_refund_is_a_lost_payment() {
         anomalies(&[prefix[0], prefix[1], "0 pay o1 y1 => refunded"]),
         ["lost-payment"]
     );
-    // Another payment whose outcome is unknown may have come first.
+    // Payment y2 has an unknown outcome. It may have been captured, which would justify the refund of y1.
     assert_valid(&[
         prefix[0],
         prefix[1],
@@ -336,7 +339,7 @@ fn order_with_enough_stock_must_not_be_rejected() {
         ["unjustified-rejection"]
     );
     assert_valid(&[restock, "0 order o1 p0:6 => rejected"]);
-    // Another order with an unknown outcome may have taken the stock.
+    // Order o2 has an unknown outcome. It may have taken the stock.
     assert_valid(&[restock, "1 order o2 p0:3", "0 order o1 p0:3 => rejected"]);
     // The whole order may be rejected if one of its products (here, p1) is out of stock.
     assert_valid(&[restock, "0 order o1 p0:3 p1:1 => rejected"]);
@@ -352,7 +355,7 @@ fn wrong_final_stock_is_classified_by_likely_cause() {
     ];
     let [restock_1, restock_2, order, order_retry] = prefix;
     // The correct stock is 5 + 7 - 3 = 9. The stock is 2 if restock r2 is lost, and 6 if order o1 is counted twice. No
-    // single operation explains 8 or 11, so the checker reports those values as a `leak`.
+    // single operation explains 8 or 11, so the checker reports a `leak`, its term for an unexplained difference.
     assert_valid(&[
         restock_1,
         restock_2,
@@ -453,6 +456,7 @@ fn verdict_is_unknown_if_no_order_is_accepted() {
 
 #[test]
 fn schema_violation_is_reported_as_malformed_reply() {
+    // If a reply violates the schema, the client records an exception in the history.
     let exception = ":exception {:via [{:type clojure.lang.ExceptionInfo}]}";
     let analyze_with = |exception: &str| {
         let text = format!(

@@ -59,7 +59,8 @@ fn indeterminate_transaction_has_no_real_time_successors() {
         (1, "[[:r x [1]]]"),
     ]);
     assert_reports(&check_under("strict-serializable", &late_effect), &[]);
-    // However, a read that ended before the transaction began must not see its append.
+    // However, a read must not see the append if the read ended before the indeterminate
+    // transaction began.
     let early_read = sequential(&[(1, "[[:r x [1]]]"), (0, "info [[:append x 1]]")]);
     assert_reports(
         &check_under("strict-serializable", &early_read),
@@ -75,7 +76,8 @@ fn multiple_models_combine_their_forbidden_anomalies() {
         &models(&["read-committed", "strict-serializable"]),
     );
     assert_reports(&combined, &["G-single-item-realtime"]);
-    // `linearizable` applies only to single operations, so it allows all transactional anomalies.
+    // `linearizable` constrains single operations, not transactions, so it forbids no transactional
+    // anomalies.
     assert_reports(&check(&history, &models(&["linearizable"])), &[]);
 }
 
@@ -84,7 +86,8 @@ fn unrecognized_model_makes_verdict_unknown() {
     let cyclic = concurrent(&["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"]);
     let analysis = check(&cyclic, &models(&["serializable", "no-such-model"]));
     assert_eq!(analysis.verdict(), Verdict::Unknown);
-    // The error affects only this checker's verdict, not the analysis of the whole run.
+    // The unrecognized model affects only this checker. It does not abort the analysis of the whole
+    // run.
     assert!(!analysis.aborts_run());
     let results = expect![[
         r#"{:error "there is no consistency model called no-such-model", :valid? :unknown}"#

@@ -1,5 +1,6 @@
 //! A test oracle for the bank model. It generates random histories, and computes their verdicts by
-//! brute force. Every read must show the same number of accounts and the same total balance.
+//! brute force. In a valid history, every read shows the same number of accounts and the same total
+//! balance.
 
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
@@ -9,9 +10,8 @@ use crate::check::Verdict;
 use crate::external::models::Options;
 use crate::history::Kind;
 
-/// The account balances that a read may return. The last three entries are anomalous: the first of
-/// them has a negative balance, the second has a different total, and the third has an extra
-/// account.
+/// The account balances that a read may return. The last three entries are anomalous: `[-1, 11]`
+/// has a negative balance, `[5, 6]` has a different total, and `[5, 5, 0]` has an extra account.
 const BALANCES: [&[i64]; 7] = [
     &[5, 5],
     &[4, 6],

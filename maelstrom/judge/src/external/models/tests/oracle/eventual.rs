@@ -1,5 +1,5 @@
-//! Test oracles that compute the expected verdict for eventually consistent counters and sets by
-//! brute force.
+//! Brute-force oracles for the tests. They compute the expected verdict for histories of eventually
+//! consistent counters and sets.
 //!
 //! A `Step` is one operation. A history has at most two objects (counters or sets), and their keys
 //! are 0 and 1.
@@ -34,8 +34,8 @@ pub(super) fn final_reads(steps: &[Step], key: usize) -> impl Iterator<Item = &S
 }
 
 /// Returns the verdict for a history of counters. Each final read must equal `initial` plus the sum
-/// of the applied updates. These must include all acknowledged updates, and may include any updates
-/// whose outcome is unknown.
+/// of the applied updates. Every acknowledged update counts as applied. An update with an unknown
+/// outcome may or may not have been applied.
 pub(super) fn counter_verdict(steps: &[Step], initial: i64) -> Verdict {
     let is_possible = |read: &Step| {
         let updates: Vec<&Step> = updates(steps, read.key).collect();
@@ -61,7 +61,8 @@ pub(super) fn counter_verdict(steps: &[Step], initial: i64) -> Verdict {
 
 /// Returns the verdict for a history of sets. A read may return only elements that were added. In
 /// addition, the last read must return every element that was known to be in the set when that read
-/// began. An element is known once its addition was acknowledged or a read returned it.
+/// began. An element is known to be in the set once its `add` has been acknowledged, or once a read
+/// has returned it.
 pub(super) fn set_verdict(steps: &[Step]) -> Verdict {
     let is_valid_for_key = |key| {
         let was_added = |element: &i64, read: &Step| {
@@ -92,9 +93,9 @@ pub(super) fn set_verdict(steps: &[Step]) -> Verdict {
     Verdict::from_valid((0..2).all(is_valid_for_key))
 }
 
-/// Returns whether the history tests the set well enough that the checker must give a verdict other
-/// than `unknown`. The set must have at least one successful read. If `is_eventual` is true (the
-/// model is eventual consistency), the last read must also be nonempty.
+/// Returns whether the history says enough about the set for a definite verdict (valid or invalid).
+/// This requires at least one successful read of the set. If `is_eventual` is true (the model is
+/// eventual consistency), the last read must also be nonempty.
 pub(super) fn is_set_tested(steps: &[Step], key: usize, is_eventual: bool) -> bool {
     let last = reads(steps, key).last();
     last.is_some_and(|read| !is_eventual || !result_of(read).is_empty())

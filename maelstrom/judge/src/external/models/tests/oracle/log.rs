@@ -1,5 +1,5 @@
-//! The brute-force oracle for Kafka-style logs. It checks the properties that Eddy's documentation
-//! requires of a log. Each method of `Logs` checks one property.
+//! A brute-force oracle for Kafka-style logs. Eddy's documentation lists the properties that a log
+//! must have, and each method of `Logs` checks one of them.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -17,9 +17,10 @@ struct Record {
 }
 
 /// A client operation: a send, a poll, a transaction that does both, or an assignment. An
-/// *assignment* selects the logs that the process polls.
+/// *assignment* selects which logs the process will poll.
 #[derive(Clone)]
 struct Operation {
+    /// The operation's process, time interval and outcome.
     span: Span,
     sent_record: Option<Record>,
     polled_records: Option<Vec<Record>>,
@@ -30,7 +31,7 @@ struct Operation {
 struct Assignment {
     /// The number of assigned logs. Their keys are `0..key_count`.
     key_count: usize,
-    /// Whether the process restarts at the beginning of each log.
+    /// Whether the process goes back to the beginning of each log.
     rewinds: bool,
 }
 
@@ -39,8 +40,8 @@ impl Operation {
         self.span.outcome == Kind::Ok
     }
 
-    /// Returns the records that this operation polled. There are none if the operation did not
-    /// succeed.
+    /// Returns the polled records that the client received. The client receives none if the
+    /// operation did not succeed.
     fn returned_records(&self) -> impl Iterator<Item = Record> {
         self.polled_records
             .iter()
@@ -49,15 +50,16 @@ impl Operation {
             .filter(|_| self.is_ok())
     }
 
-    /// Returns whether this operation sends the message of `record`. The offset is not compared.
+    /// Returns whether this operation sends `record`. Only the key and the message are compared,
+    /// not the offset.
     fn is_send_of(&self, record: Record) -> bool {
         self.sent_record.is_some_and(|sent_record| {
             (sent_record.key, sent_record.message) == (record.key, record.message)
         })
     }
 
-    /// Formats the `:f` and `:value` fields. If `lists_empty_logs` is true, a poll also lists the
-    /// logs that have no new messages.
+    /// Formats the `:f` and `:value` fields. If `include_empty_logs` is true, the result of a poll
+    /// also includes the logs that have no new messages.
     fn format_fields(&self, kind: Kind, lists_empty_logs: bool) -> String {
         if let Some(Assignment { key_count, rewinds }) = self.assignment {
             let keys = Vec::from_iter(0..key_count);
@@ -213,8 +215,8 @@ impl Logs<'_> {
         )
     }
 
-    /// Returns whether each process's sends to a log have increasing offsets. A send is compared
-    /// only with earlier sends that were acknowledged.
+    /// Returns whether the offsets increase when one process sends several messages to one log. Two
+    /// sends are compared only if the earlier one was acknowledged.
     fn are_send_offsets_increasing(&self) -> bool {
         let offset = |operation: &Operation| {
             Some(
@@ -235,8 +237,8 @@ impl Logs<'_> {
         })
     }
 
-    /// Returns whether `process` polls the log `key` in order and without gaps. The process may
-    /// start over after an assignment that rewinds the log or leaves it out.
+    /// Returns whether `process` polls the log for `key` in order and without gaps. If an
+    /// assignment rewinds the log or omits it, the process may start over.
     fn are_polls_consecutive(&self, process: usize, key: usize) -> bool {
         let mut position = None;
         for operation in self
@@ -271,8 +273,8 @@ impl Logs<'_> {
         true
     }
 
-    /// Returns whether every seen record appears in some poll. Polled records satisfy this
-    /// trivially, so in effect this method checks that no acknowledged send is lost.
+    /// Returns whether every seen record appears in some poll. In effect, this checks that no
+    /// acknowledged send is lost.
     fn are_all_messages_delivered(&self) -> bool {
         let polled_records = || self.operations.iter().flat_map(Operation::returned_records);
         self.seen_records
@@ -280,10 +282,12 @@ impl Logs<'_> {
             .all(|record| polled_records().any(|polled_record| polled_record == *record))
     }
 
-    /// Returns whether `process` has caught up with the logs. A process must catch up if its last
-    /// assignment rewound the logs and its last three polls were empty. It must then have polled up
-    /// to every message that was sent before that assignment. For any other process, this method
-    /// returns true.
+    /// Returns whether `process` has caught up with its logs. This check applies only if the
+    /// process's last assignment rewound the logs and its last three polls were empty. Otherwise
+    /// the result is true.
+    ///
+    /// To have caught up, the process must have reached the offset of every message that was sent
+    /// before that assignment.
     fn has_caught_up(&self, process: usize) -> bool {
         let own_operations = Vec::from_iter(
             self.operations
@@ -326,6 +330,7 @@ impl Logs<'_> {
     }
 }
 
+/// Generates a random history, and computes the verdict that the checker must return for it.
 pub(super) fn case(_: &str, _: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let (operations, lists_empty_logs) = (generate(rng), rng.random_bool(0.5));
     let successful_operations = operations.iter().filter(|operation| operation.is_ok());

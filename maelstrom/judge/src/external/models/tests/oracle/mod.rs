@@ -1,10 +1,10 @@
 //! Compares the checkers with brute-force oracles on small random histories. Each oracle is a
 //! direct translation of the definition of correctness into code.
 //!
-//! Each data model, such as `queue`, is tested in two stages. The first stage has one case for each
-//! supported pair of a consistency model and an option. The second stage uses random options, and
-//! its number of cases can be set with the environment variable `ORACLE_CASES`. Every case has its
-//! own seed, which is printed on failure.
+//! Each data model, such as `queue`, is tested in two stages. The first stage pairs every
+//! consistency model with every checker option, and runs one case for each supported pair. The
+//! second stage uses random options. The environment variable `ORACLE_CASES` sets the number of
+//! cases in that stage. Every case has its own seed, which is printed on failure.
 
 mod bank;
 mod eventual;
@@ -33,7 +33,7 @@ struct Span {
 }
 
 impl Span {
-    /// Returns whether this operation succeeded before `other` began.
+    /// Returns whether this operation completed successfully before `other` began.
     fn precedes(self, other: Span) -> bool {
         self.outcome == Kind::Ok && self.end < other.start
     }
@@ -89,8 +89,8 @@ fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
     lines.into_values().collect()
 }
 
-/// Formats the fields of a history entry whose operation accesses `key`. `options.keys` determines
-/// where the key appears.
+/// Formats the fields of a history entry for an operation on `key`. Depending on `options.keys`,
+/// the key is omitted, paired with the value, or given its own field.
 fn format_keyed_fields(options: &Options<'_>, key: usize, f: &str, value: &str) -> String {
     match options.keys {
         Some(Keys::None) => format!(":f :{f} :value {value}"),
@@ -122,8 +122,8 @@ fn exists_order(
 }
 
 /// Returns whether `accepts` holds for some execution that respects `precedes`. An execution is a
-/// sequence of operations. It must include every successful operation, and may include operations
-/// whose outcome is unknown.
+/// sequence of operations. It must include every successful operation, and no failed operation. It
+/// may include operations whose outcome is unknown.
 fn exists_execution(
     spans: &[Span],
     precedes: impl Fn(usize, usize) -> bool,
@@ -152,8 +152,8 @@ fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
 struct Case {
     text: String,
     verdict: Verdict,
-    /// Whether `Verdict::Unknown` is also acceptable. Eddy's documentation allows that verdict for
-    /// some histories.
+    /// Whether `Verdict::Unknown` is also acceptable. For some histories, the checker is documented
+    /// to give that verdict.
     may_be_unknown: bool,
 }
 

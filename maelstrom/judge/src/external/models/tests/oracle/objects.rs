@@ -2,8 +2,8 @@
 //! generates a small random history, and computes the expected verdict by trying every order of the
 //! operations. It covers linearizability, sequential consistency and serializability.
 //!
-//! Throughout this file, the variable `model` is the type of the objects, such as `"queue"`. It is
-//! not a consistency model. A history has at most two objects, whose keys are 0 and 1.
+//! A history has at most two objects, whose keys are 0 and 1. Both objects have the same type, such
+//! as `"queue"`.
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -41,7 +41,8 @@ pub(super) struct Step {
     pub span: Span,
     pub f: &'static str,
     pub key: usize,
-    /// `[from, to]` for a compare-and-set. For other functions, both elements hold the argument.
+    /// For a compare-and-set, this is `[from, to]`. Any other function has at most one argument,
+    /// which is stored in both elements.
     pub argument: [i64; 2],
     /// The result that the client saw. An empty list represents `nil`. `None` means that any result
     /// is allowed.
@@ -112,9 +113,9 @@ impl ConfiguredModel<'_> {
         self.model.ends_with("register")
     }
 
-    /// Returns whether a compare-and-set returns the register's value, regardless of whether the
-    /// comparison succeeds. `CasReturns::Found` means the value before the operation, and
-    /// `CasReturns::Left` means the value after it.
+    /// Returns true if every compare-and-set responds with the register's value, even when the
+    /// comparison fails. `CasReturns::Found` selects the value before the operation, and
+    /// `CasReturns::Left` selects the value that the operation left behind.
     fn cas_returns_values(&self) -> bool {
         matches!(
             self.options.cas_returns,
@@ -247,7 +248,7 @@ impl ConfiguredModel<'_> {
             _ => {}
         }
         if self.is_register() && !self.options.strict_nil {
-            // Without `strict_nil`, a read of `nil` is legal in every state.
+            // If the `strict_nil` option is off, a read may return `nil` in any state.
             step.result.take_if(|read| read.is_empty());
         }
         vec![step]
@@ -317,11 +318,12 @@ impl ConfiguredModel<'_> {
 }
 
 /// The constraint that a consistency model puts on the order of operations. The consistency model
-/// holds if some order satisfies the constraint and produces the recorded results.
+/// holds if there is a *witness*: an order that satisfies the constraint and produces the recorded
+/// results.
 struct OrderConstraint {
     precedes: fn(Span, Span) -> bool,
-    /// Whether the constraint is *exact*: the consistency model is violated whenever no such order
-    /// exists.
+    /// True if the lack of a witness proves a violation. If false, the consistency model may hold
+    /// even without a witness.
     is_exact: bool,
 }
 
@@ -369,8 +371,9 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     if consistency_models.is_empty() {
         consistency_models.push("linearizable");
     }
-    // If a consistency model's constraint is not exact, register operations are checked as
-    // transactions instead. That check requires every written value to be unique.
+    // For some consistency models, trying every order cannot prove a violation. For those models,
+    // register operations are checked as transactions instead. That check requires every written
+    // value to be unique.
     let is_checked_as_transactions = configured_model.is_register()
         && consistency_models
             .iter()

@@ -20,8 +20,8 @@ pub(super) const INITIAL_VALUE: i64 = 9;
 type Setter = fn(&NamedModel, &mut Options<'static>);
 
 /// The setters for all options that can change a verdict. An option has one setter for each value
-/// to test. If [`Options`] gains a field, [`describe`] fails to compile, as a reminder to extend
-/// this list.
+/// to test. If [`Options`] gains a field, [`describe`] stops compiling. That error is a reminder to
+/// extend this list.
 const OPTION_SETTERS: [Setter; 13] = [
     |model, options| {
         options.initial = match model.name {
@@ -37,13 +37,15 @@ const OPTION_SETTERS: [Setter; 13] = [
     |_, options| options.keys = Some(Keys::None),
     |_, options| options.increments_return_sums = Some(true),
     |_, options| options.increments_return_sums = Some(false),
+    // A compare-and-set can return the old value (`Found`), the new value (`Left`) or a version.
     |_, options| options.cas_returns = Some(CasReturns::Found),
     |_, options| options.cas_returns = Some(CasReturns::Left),
     |_, options| options.cas_returns = Some(CasReturns::Version),
     |_, options| options.numbers_as_text = true,
 ];
 
-/// The consistency models that have a dedicated checker for non-transactional data models.
+/// An *object* is a non-transactional data model, such as a register. Objects have a dedicated
+/// checker for each of these consistency models.
 const OBJECT_CONSISTENCY_MODELS: [&str; 4] =
     ["linearizable", "sequential", "serializable", "eventual"];
 
@@ -62,8 +64,8 @@ pub(super) fn describe(options: &Options<'_>) -> String {
         cas_returns,
         numbers_as_text,
         verdicts_only,
-        // `--strict` has no setter, because it can only change a verdict to `unknown`. The tests in
-        // module `forms` cover it.
+        // `--strict` has no setter, because its only effect on a verdict is to make it `unknown`.
+        // The `forms` test module covers that option.
         strict: _,
         on_key: _,
         on_search: _,

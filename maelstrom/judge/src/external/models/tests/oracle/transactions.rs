@@ -113,8 +113,8 @@ impl TxnHistory {
             .collect()
     }
 
-    /// Returns the value that a key has after two groups of writes: first those of the transactions
-    /// in `writers`, and then the values in `own_writes`.
+    /// Returns the value of `key` after a series of writes. The transactions in `writers` write
+    /// first, and the values in `own_writes` are written last.
     fn value(&self, writers: &[usize], key: usize, own_writes: &[usize]) -> Vec<usize> {
         let written_values = writers
             .iter()
@@ -174,8 +174,8 @@ impl TxnHistory {
         Some(reads)
     }
 
-    /// Checks the `read-uncommitted` model. If reads show that one committed write preceded
-    /// another, `order` must agree.
+    /// Checks the `read-uncommitted` model. If the reads show that one committed write preceded
+    /// another, the earlier writer must also come first in `order`.
     fn has_no_dirty_write(&self, order: &[usize]) -> bool {
         let position = |txn: usize| order.iter().position(|candidate| *candidate == txn);
         self.reads().all(|(txn, step, read)| {
@@ -209,8 +209,8 @@ impl TxnHistory {
                         .value(order, read.key, &[])
                         .starts_with(&committed_values);
             }
-            // If a transaction first reads another transaction's last write to a register, and then
-            // overwrites it, the other transaction must commit first.
+            // Suppose that transaction B reads the last value that transaction A wrote to a
+            // register. If B then overwrites that value, A must commit before B.
             let is_first_access = self.steps[txn][..step]
                 .iter()
                 .all(|earlier_step| earlier_step.key != read.key);
@@ -266,8 +266,8 @@ impl TxnHistory {
             order.iter().find(|txn| [a, b].contains(txn)) == Some(&a)
         });
         // As in the literature, `wr`, `ww` and `rw` are the write-read, write-write and read-write
-        // dependencies, and `so` is the session order. `wr_before_step` and `ww_before_step`
-        // consider only the first `step_count` steps of the dependent transaction.
+        // dependencies, and `so` is the session order. For a pair `(a, b)`, `wr_before_step` and
+        // `ww_before_step` consider only the first `step_count` steps of `b`.
         let wr_before_step = |step_count: usize| {
             Relation::from_predicate(order, |a, b| {
                 reads
@@ -332,7 +332,7 @@ impl TxnHistory {
             "parallel-snapshot-isolation" | "consistent-view" | "forward-consistent-view" => {
                 all_reads_see(dependencies.transitive_closure())
             }
-            // Snapshot isolation allows a cycle only if it has two adjacent `rw` dependencies
+            // Under snapshot isolation, every cycle must contain two adjacent `rw` dependencies
             // (Cerone and Gotsman).
             "snapshot-isolation" => dependencies.optionally_compose(rw).is_acyclic(),
             "update-serializable" => order.iter().all(|&txn| {
@@ -432,8 +432,8 @@ impl TxnHistory {
     }
 }
 
-/// Returns the name that the oracle uses for a consistency model, which may have aliases.
-/// `model_names` must list each alias after its canonical name.
+/// Converts any name of a consistency model to the name that the oracle uses. This relies on the
+/// order of `model_names`, where each canonical name is followed by its aliases.
 pub(super) fn canonical_name(name: &str) -> &'static str {
     let is_alias = |name: &str| {
         name.contains("PL-")

@@ -19,8 +19,8 @@ impl DraftEntry {
         );
         let entry_kind = match transcript.lookup_kind(cell) {
             // In some files, `ok` means merely that the operation returned. A second type field may
-            // then say `fail` or `info`. That field takes precedence, because `Kind` sorts both
-            // values after `ok`.
+            // then say `fail` or `info`. That field must take precedence. `max` selects it, because
+            // `Fail` and `Info` sort after `Ok`.
             Some(Kind::Ok) => self
                 .kind_from_other_type_fields(transcript)
                 .max(Some(Kind::Ok)),
@@ -53,12 +53,12 @@ impl DraftEntry {
     }
 
     /// Derives the type from the entry's status field or success flag. If the status means
-    /// "invoked", the entry is an invocation. Any other entry with one of these fields is a
-    /// completion, and gets the type `ok` for now.
+    /// "invoked", the entry is an invocation. Otherwise, an entry that has a status or a success
+    /// flag is a completion, and provisionally gets the type `ok`.
     fn kind_from_status(&self, transcript: &mut Transcript) -> Option<Kind> {
         let status = self.get(Field::Status);
-        // Some files use the status 0 to mark an invocation. But if the entry has a start time, a
-        // numeric status is the operation's result code instead.
+        // Some files use the status 0 to mark an invocation. But an entry with a start time
+        // describes a whole operation, so a numeric status in such an entry is a result code.
         let is_result_code =
             transcript.cells.as_name(status).is_none() && !self.get(Field::Start).is_absent();
         match transcript.lookup_kind(status) {

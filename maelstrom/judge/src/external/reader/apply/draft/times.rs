@@ -1,8 +1,8 @@
 //! Reads the times of an *entry*, which is one record of a history file.
 //!
 //! Usually an entry is an invocation or a completion, and has one timestamp. A *single-entry
-//! operation* instead records a whole operation in one entry, with a start time and an end time.
-//! The entries that have been read are collected in a `Transcript`.
+//! operation* instead records a whole operation in one entry, with a start time and an end time. A
+//! `Transcript` collects the entries as they are read.
 
 use super::{DraftEntry, Field, ResolvedField, Timestamp, Transcript};
 use crate::external::reader::time::RawTime;
@@ -12,7 +12,8 @@ impl DraftEntry {
     /// Returns whether the entry is a single-entry operation.
     ///
     /// `has_invocations` is true if the file has separate entries for invocations. In such a file,
-    /// an entry counts as a single-entry operation only if it has a start field and no time field.
+    /// an entry counts as a single-entry operation only if it has a `Start` field and lacks a
+    /// `Time` field, which holds an ordinary timestamp.
     pub(super) fn is_single_entry_operation(
         &self,
         kind: Option<Kind>,
@@ -28,8 +29,8 @@ impl DraftEntry {
         }
     }
 
-    /// If the entry has no time field, treats another field as the time field: the start field for
-    /// an invocation, or the end field for a completion.
+    /// Supplies a missing `Time` field. An invocation uses its `Start` field instead, and a
+    /// completion uses its `End` field.
     pub(super) fn use_start_or_end_as_time(&mut self, kind: Option<Kind>) {
         let field = if kind == Some(Kind::Invoke) {
             Field::Start
@@ -46,8 +47,9 @@ impl DraftEntry {
         &mut self,
         transcript: &mut Transcript,
     ) -> Result<Timestamp, String> {
-        // Remember the name of the time field. Names are interned IDs, and an absent field has ID
-        // 0, so `max` keeps an absent field from erasing the name.
+        // Remember what the file calls its `Time` field. A name is stored as a numeric ID, which is
+        // 0 if the entry lacks the field. Taking the `max` keeps that 0 from overwriting a real
+        // name.
         transcript.time_field_name = transcript
             .time_field_name
             .max(self.resolved_field(Field::Time).name);
@@ -64,8 +66,8 @@ impl DraftEntry {
         transcript: &mut Transcript,
     ) -> Result<(Timestamp, Option<Timestamp>), String> {
         let has = |field| !self.get(field).is_absent();
-        // If the entry has no duration field, its time field stands in for a missing start or end
-        // field.
+        // If the entry has no `Duration` field, its `Time` field stands in for a missing `Start` or
+        // `End` field.
         let (start_field, end_field) =
             match (has(Field::Start), has(Field::End), has(Field::Duration)) {
                 (false, _, false) => (Field::Time, Field::End),
