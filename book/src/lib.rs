@@ -26,8 +26,8 @@
 //! # Reading order
 //!
 //! Start with `request.rs` and `response.rs`, which define the request and the response. `catalog/` lists the
-//! challenges and their steps (the successive implementations in a lesson). `own/` runs the reader's own node programs.
-//! `pictures/` generates the pictures and numbers in the lessons.
+//! challenges and their steps (the successive implementations in a lesson). The `own/` directory runs nodes that users
+//! write themselves. `pictures/` generates the pictures and numbers in the lessons.
 
 pub mod catalog;
 mod compat;

@@ -7,9 +7,9 @@ use serde::Deserialize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Network {
-    /// Maelstrom's model, which the official tests use. Each node receives its messages one at a time, from a single
-    /// queue. A message that is still in flight therefore delays all later messages to the same node, including client
-    /// requests.
+    /// Maelstrom's network model, which the official Gossip Glomers tests use. Each node receives its messages one at a
+    /// time, from a single queue. While the first message in that queue is still in flight, all later messages have to
+    /// wait, including client requests.
     Maelstrom,
     /// Each message arrives after its own latency, independently of other messages. The run's *schedule* (a list of
     /// timed commands) can hold, drop or deliver individual messages.
@@ -17,8 +17,8 @@ pub(crate) enum Network {
 }
 
 impl Network {
-    /// Configures `schedule` to use this network model. Fails if `self` is `Maelstrom` but one of the schedule's
-    /// commands requires `Independent`.
+    /// Configures `schedule` to use this network model. Fails if the model is `Maelstrom` and the schedule has a
+    /// command that acts on messages in flight, because only `Independent` supports such commands.
     pub fn adapt_schedule(self, schedule: Schedule) -> Result<Schedule, String> {
         match self {
             Network::Maelstrom => schedule

@@ -1,5 +1,5 @@
-//! Defines the request with which the interactive book starts a simulated run. Validates the request and fills in its
-//! defaults.
+//! The interactive book starts a simulated run by sending a request. This module defines that request, validates it,
+//! and fills in its defaults.
 
 use std::collections::BTreeMap;
 
@@ -28,8 +28,8 @@ const MAX_SECONDS: u64 = 120;
 /// The maximum number of client threads.
 const MAX_CLIENTS: usize = 1000;
 
-/// A request for a simulated run. An omitted field takes its default from the [`catalog`], which has defaults for each
-/// challenge and lesson step.
+/// A request for a simulated run. Most omitted fields get their defaults from the [`catalog`], which lists the
+/// challenges and the steps of their lessons.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunRequest {
@@ -44,8 +44,8 @@ pub struct RunRequest {
     /// The number of nodes.
     #[serde(default)]
     pub nodes: Option<usize>,
-    /// The total request rate of all clients, in operations per second. At rate 0, no random requests are generated,
-    /// but `commands` and the `adversary` fault can still send requests.
+    /// The total request rate of all clients, in operations per second. At rate 0, clients send no random requests.
+    /// They send only the requests that come from `commands` or from the fault named `adversary`.
     #[serde(default)]
     pub rate: Option<f64>,
     /// The one-way latency between nodes, in milliseconds.
@@ -71,8 +71,8 @@ pub struct RunRequest {
     /// Workload options, such as `consistency-models`.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// Whether the caller supplies the node implementation and runs it through a [`Conversation`](crate::Conversation).
-    /// In that case, `step` only determines the defaults of the other fields.
+    /// Whether the caller brings its own node implementation. If so, the caller exchanges messages with the simulation
+    /// through a [`Conversation`](crate::Conversation), and `step` only determines the defaults of the other fields.
     #[serde(default)]
     pub own: bool,
     /// Whether the response should omit the recorded messages and node states.
@@ -91,17 +91,16 @@ pub(crate) struct ResolvedRequest {
     pub faults: Vec<String>,
     pub concurrency: Option<usize>,
     pub availability: Option<Availability>,
-    /// The workload's options that differ from their defaults.
+    /// The workload options from the challenge and from the request, as `(name, value)` pairs.
     pub options: Vec<(String, String)>,
     pub brief: bool,
-    /// The *shrinker* minimizes a failing run by removing operations and faults. A *reduction* lists the operations and
-    /// faults that remain. This field is set only if the request replays a minimized run.
+    /// If the request replays a minimized run, this field lists the operations and faults to keep. The *shrinker*
+    /// minimizes a failing run by removing all operations and faults that the failure does not need.
     pub reduction: Option<Reduction>,
 }
 
 impl ResolvedRequest {
-    /// Parses `token` and stores the result in `reduction`. A token is a reduction in text form, as printed by the
-    /// shrinker.
+    /// Sets `reduction` by parsing `token`, the string that the shrinker prints to identify a minimized run.
     pub fn with_shrink_token(self, token: Option<&str>) -> Result<ResolvedRequest, String> {
         let reduction = token.map(str::parse).transpose();
         Ok(ResolvedRequest {
@@ -167,8 +166,7 @@ impl RunRequest {
         })
     }
 
-    /// Validates the request's workload options. Returns the challenge's default options, followed by the request's
-    /// options.
+    /// Validates the request's workload options. Returns the challenge's options, followed by the request's options.
     fn workload_options(&self, challenge: &Challenge) -> Result<Vec<(String, String)>, String> {
         let specs = challenge.workload.options();
         for (name, value) in &self.options {

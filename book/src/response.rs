@@ -22,7 +22,7 @@ use crate::catalog::Setting;
 use crate::network::Network;
 use crate::request::ResolvedRequest;
 
-/// The mean duration of a fault, and the mean gap between faults. This is the default of `eddy test`.
+/// The mean duration of a fault, and also the mean gap between faults. `eddy test` uses the same value by default.
 const FAULT_INTERVAL: Duration = secs(10);
 
 /// The response to a [`RunRequest`]: the outcome of one simulated run.
@@ -47,9 +47,9 @@ pub struct RunResponse {
     /// The run's metrics.
     pub figures: Vec<Metric>,
     /// The recording of the run, in the format of Eddy's web player. The message bodies are stored separately, in
-    /// `bodies`. This field is `null` if the request sets `brief`.
+    /// `bodies`. This field is `null` if the request has the `brief` flag.
     pub run: Json,
-    /// The bodies of the recording's messages. The list is empty if the request sets `brief`.
+    /// The bodies of the recording's messages. The list is empty if the request has the `brief` flag.
     pub bodies: Vec<String>,
 }
 
@@ -89,22 +89,22 @@ pub struct Metric {
 
 /// Simulates the requested run.
 ///
-/// The network delivers each message independently of the others. A timed *command* in the request can therefore hold,
-/// drop or deliver one message without affecting the rest.
+/// The network delivers each message independently of the others. The request can therefore schedule *commands* that
+/// hold, drop or deliver one message without affecting the rest.
 ///
 /// # Errors
 ///
 /// Returns an error if the request names something that does not exist, or if its options are invalid for the workload.
 /// The error message describes what was expected.
 pub fn respond(request: &RunRequest) -> Result<RunResponse, String> {
-    // `own` means that the caller runs its own node implementation, which this function does not support.
+    // The `own` flag means that the caller supplies its own node implementation. This function does not support that.
     if request.own {
         return Err("a request with `own` set must go through a `Conversation`".to_owned());
     }
     respond_resolved(request.resolve(Network::Independent)?)
 }
 
-/// Simulates a resolved request, which is a request whose defaults have been filled in.
+/// Simulates a request whose defaults have been filled in.
 pub(crate) fn respond_resolved(resolved: ResolvedRequest) -> Result<RunResponse, String> {
     let run = run_simulation(&resolved)?;
     Ok(RunResponse::from_run(&run, resolved))
@@ -170,10 +170,12 @@ pub(crate) fn prepare(request: &ResolvedRequest) -> (Simulation, Load) {
         .latency(Latency::constant(ms(setting.latency_ms)))
         .record_all_messages()
         .watch_states();
-    // The adversary (an adaptive nemesis) sends client requests too, and picks large numbers for its keys and values to
-    // avoid collisions with other requests. If the rate is 0 and no command list is attached, there are no other
-    // requests. The adversary then counts from 0, and its numbers are short enough for pictures. At rate 0, therefore,
-    // attach the list only if it is needed.
+    // At rate 0, omit the command list if it has no effect. An empty list still has an effect if it selects independent
+    // message delivery (`controls_messages`).
+    //
+    // Omitting the list keeps the numbers in the book's pictures short. The adversary (an adaptive nemesis) normally
+    // uses large keys and values in its requests, to avoid collisions with other requests. At rate 0 and without a
+    // command list, there are no other requests, so the adversary counts from 0.
     let commands = &request.commands;
     if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
         simulation = simulation.commands(commands.clone());

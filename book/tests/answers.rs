@@ -38,7 +38,8 @@ fn correct_steps_pass_and_final_solutions_report_state() {
                 "{} {}: {explanation}",
                 challenge.name, step.name
             );
-            // Each final solution must report its state. The exception is echo, which has no state.
+            // The nodes of a final solution must report their internal state. The exception is echo, which is
+            // stateless.
             let is_solution = Some(&step.name) == challenge.steps.last().map(|last| &last.name);
             if is_solution && challenge.name != "echo" {
                 let states = response.run["states"].as_array();
@@ -68,9 +69,9 @@ fn partition_loses_values_with_flooding_but_not_with_retries() {
     );
 }
 
-/// A request can choose between two network models. A plain `Simulation` uses the `maelstrom` model, so a request for
-/// that model must report the same latency as the `Simulation`. The `independent` model has a lower latency, because
-/// its messages do not queue behind each other.
+/// A request can choose between two network models, `maelstrom` and `independent`. A plain `Simulation` uses the
+/// `maelstrom` model, so a request for that model must report the same latency. In the `independent` model, messages do
+/// not queue behind each other, so the latency is lower.
 #[test]
 fn maelstrom_network_matches_default_simulation_latency() {
     let max_latency_ms = |network: &str| {

@@ -1,7 +1,7 @@
 //! Checks that the pictures, metrics, output and code in the lessons match the programs.
 //!
 //! A lesson is a challenge's README, and a *step* is one of the lesson's node implementations. The lesson's
-//! `lesson.toml` defines simulated runs. It also makes *claims* about them, such as the verdict that a run gets with a
+//! `lesson.toml` defines simulated runs. It also makes *claims* about those runs, such as the expected verdict for a
 //! given step.
 //!
 //! `make pictures` regenerates the pictures, metrics and output of all lessons. To regenerate only one lesson, add an
@@ -30,8 +30,8 @@ fn challenge_folders() -> Vec<PathBuf> {
     folders
 }
 
-/// Regenerating a lesson also runs each of its `make lesson-NAME` commands, and checks the result against the claims in
-/// `lesson.toml`.
+/// `Lesson::of` regenerates a lesson. It also runs each `make lesson-NAME` command that the lesson shows, and checks
+/// the result against the claims in `lesson.toml`.
 #[test]
 fn lesson_pictures_and_metrics_match_their_runs() {
     let mut problems = Vec::new();
@@ -102,8 +102,8 @@ fn lesson_code_matches_the_sources() {
     }
 }
 
-/// Creates a lesson for the echo challenge with one run and the given README, and returns the regenerated README.
-/// `claims` holds additional TOML lines for the run. `case` names a temporary directory that keeps the tests apart.
+/// Creates an echo lesson that has one run and the given README. Returns the regenerated README. `claims` holds
+/// additional TOML lines for the run. `case` is the name of a temporary directory, and must be unique to each test.
 fn generate_readme(case: &str, readme: &str, claims: &str) -> Result<String, String> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lessons/{case}/echo"));
     let lesson_toml = format!("[[run]]\nstep = 'runtime'\nseconds = 1\n{claims}");
@@ -183,7 +183,7 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     }
     let fixed_output = replay(&folder, "copies", Some("primary")).unwrap();
     assert!(fixed_output.contains("Verdict: valid"), "{fixed_output}");
-    // The run `simple` is named after its step, so the step's alias `small-raft` also selects the run.
+    // `simple` is the name of both a step and a run. The step has the alias `small-raft`, which selects the run too.
     let alias_output = replay(&folder, "small-raft", None).unwrap();
     assert!(alias_output.contains("step simple"), "{alias_output}");
     let unknown_run_error = replay(&folder, "paxos", None).unwrap_err();
@@ -194,8 +194,8 @@ fn replay_prints_responses_metrics_and_the_verdict() {
 }
 
 /// Returns the lin-kv lesson's `[[run]]` table for Figure 8 of the Raft paper. That run is an *attack*: a sequence of
-/// operations and faults that causes a committed entry to be overwritten. The attack has been *shrunk* (minimized). Its
-/// `shrunk` field is a *token*, a string that encodes which operations and faults to keep.
+/// operations and faults that causes a committed entry to be overwritten. The attack has been *shrunk* (minimized). The
+/// table's `shrunk` field holds a *token*, a string that encodes which operations and faults remain after shrinking.
 fn figure_8_run() -> toml::Table {
     let lesson_toml = include_str!("../../challenges/lin-kv/lesson.toml");
     let lesson_toml: toml::Table = lesson_toml.parse().unwrap();

@@ -1,5 +1,5 @@
-//! Checks that the WebAssembly build of the book's simulator (the *module*) and the native build give the same
-//! responses.
+//! Checks that the book's simulator gives the same responses whether it is compiled to native code or to a WebAssembly
+//! module.
 
 #[path = "rig/module.rs"]
 mod module;
@@ -12,8 +12,8 @@ use book::{RunRequest, respond};
 use module::skipped;
 use serde_json::Value as Json;
 
-/// A Node.js script that runs the module just as the book's web pages do. The script reads one request per line from
-/// standard input, and prints each response.
+/// A Node.js script that runs the WebAssembly module just as the book's web pages do. The script reads one request per
+/// line from standard input, and prints each response.
 const SCRIPT: &str = "
 import { readFileSync } from 'node:fs';
 const [script, module] = process.argv.slice(1);
@@ -29,8 +29,8 @@ const REQUESTS: [&str; 4] = [
     r#"{"challenge":"raft","seed":5,"seconds":4}"#,
 ];
 
-/// Sends `REQUESTS` to the module, and returns one response per line. If Node.js is not installed, reports the test as
-/// skipped and returns `None`.
+/// Sends `REQUESTS` to the WebAssembly module, and returns its responses, one per line. If Node.js is not installed,
+/// reports the test as skipped and returns `None`.
 fn run_in_nodejs(module: &Path) -> Option<String> {
     let loader_script = Path::new(env!("CARGO_MANIFEST_DIR")).join("site/assets/program.js");
     let nodejs = Command::new("node")
@@ -56,8 +56,8 @@ fn run_in_nodejs(module: &Path) -> Option<String> {
     Some(String::from_utf8(output.stdout).expect("responses are UTF-8"))
 }
 
-/// Describes the first difference between two JSON values, or returns `None` if they are equal. `location` says where
-/// the values are in their responses.
+/// Describes the first difference between two JSON values, or returns `None` if they are equal. `location` is the path
+/// to these values within a response.
 fn first_difference(native: &Json, wasm: &Json, location: &str) -> Option<String> {
     let compare_children =
         |key: &str, a: &Json, b: &Json| first_difference(a, b, &format!("{location} {key}"));

@@ -23,8 +23,8 @@ const STYLES: [&str; 4] = [
     "book/site/assets/book.css",
 ];
 
-/// The file name of the WebAssembly module that decompresses the simulator. Both modules are built into the same
-/// directory.
+/// The file name of the WebAssembly module that decompresses the simulator. The file is in the same directory as the
+/// simulator's module.
 const DECOMPRESSOR_FILE: &str = "book-unpack.wasm";
 
 /// The size of the LZMA dictionary, in bytes. Decompression needs this much memory. The dictionary is large enough to
@@ -52,8 +52,8 @@ pub fn write(
     let simulator = lzma(&read(simulator_path)?, if is_draft { 0 } else { 9 })?;
     fs::write(out_dir.join("unpack.wasm.gz"), &decompressor)?;
     fs::write(out_dir.join("clusters.wasm.lzma"), &simulator)?;
-    // A page cannot fetch files if it was opened from a `file:` URL. For that case, also embed both modules in a
-    // script.
+    // A page that was opened from a `file:` URL cannot fetch files, but it can load scripts. Write a script that embeds
+    // both modules.
     let encoded_modules =
         [decompressor, simulator].map(|compressed| BASE64_STANDARD.encode(compressed));
     let script = format!("globalThis.CLUSTERS = {};\n", json!(encoded_modules));

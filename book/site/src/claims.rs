@@ -1,7 +1,7 @@
 //! Checks that the book's lessons match the simulator, the WebAssembly module that readers run in their browsers.
 //!
-//! Each `lesson.toml` makes two claims: the lesson's steps (node implementations) exist in the simulator, and each of
-//! the lesson's scenarios produces the expected verdict.
+//! A lesson presents a series of node implementations, called *steps*. Its `lesson.toml` makes two claims: the
+//! simulator contains these steps, and each of the lesson's scenarios produces the expected verdict.
 
 use std::io::Write;
 use std::path::Path;

@@ -18,7 +18,7 @@ pub struct Location {
     pub line: usize,
 }
 
-/// The path and contents of each source file of a challenge.
+/// A challenge's source files, as `(path, contents)` pairs.
 pub struct Sources(Vec<(PathBuf, String)>);
 
 impl Sources {
@@ -50,8 +50,9 @@ impl Sources {
             .find_map(|(file, text)| locate_in_file(file, text, first_part))
     }
 
-    /// Searches `file` for the first Rust item (such as a function) in the excerpt `items`. That item ends at the
-    /// excerpt's first blank line. The remaining items are ignored, because they may come from elsewhere in the file.
+    /// Returns the place in `file` where the excerpt `items` starts. The excerpt consists of Rust items, such as
+    /// functions, separated by blank lines. Only the first item has to match, because the other items may come from
+    /// elsewhere in the file.
     pub fn find_first_item(&self, file: &Path, items: &str) -> Option<Location> {
         let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
         locate_in_file(file, text, items.split("\n\n").next()?)

@@ -1,5 +1,5 @@
-//! Renders Markdown as HTML. Links are rewritten for the site, code excerpts link to their source, and
-//! `make lesson-NAME` commands become buttons.
+//! Renders Markdown as HTML for the book's website. Relative links become site URLs, code excerpts get a link to their
+//! source, and `make lesson-NAME` commands become buttons.
 //!
 //! Such a command replays a *scenario*: a simulated run that is defined by a `[[run]]` table in the lesson's
 //! `lesson.toml`. The command can also select a *step*, which is one of the lesson's node implementations.
@@ -24,9 +24,8 @@ pub trait Resolver {
     /// Returns the site URL for a relative link.
     fn resolve_link(&mut self, link: &str) -> String;
 
-    /// Finds the excerpt `code` in the source files. Returns its location and the URL of the page that shows that
-    /// source file, or `None` if the excerpt is not found. If the code block's opening fence names a source file,
-    /// `file` is the path of that file.
+    /// Finds the source file that `code` was quoted from. Returns the excerpt's location and the URL of the file's
+    /// page, or `None` if the excerpt is not found. `file` is the path given in the code block's opening fence, if any.
     fn locate_excerpt(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)>;
 }
 
@@ -66,7 +65,8 @@ pub fn render_lesson(
 }
 
 /// Renders part of a lesson as a hint. Hints appear on the editor page, where readers write their own node. Commands
-/// become links to the lesson, whose page is in the same directory as the editor page.
+/// that replay a scenario become links to the lesson page. These links are relative, because both pages are in the same
+/// directory.
 pub fn render_hint(text: &str, spec: &LessonSpec, resolver: &mut dyn Resolver) -> String {
     Writer::parse(text, CommandStyle::Links(spec), resolver)
         .finish()
@@ -251,7 +251,8 @@ impl<'a, 't> Writer<'a, 't> {
         self.events.push(Event::End(TagEnd::Heading(level)));
     }
 
-    /// Writes inline code. A command that replays a scenario may be written as a button or a link instead.
+    /// Appends inline code to the output. If the code is a command that replays a scenario, `command_style` may turn it
+    /// into a button or a link.
     fn push_inline_code(&mut self, code: CowStr<'t>) {
         let preceding_text = self.plain_text.trim_end();
         let starts_sentence =
@@ -320,8 +321,8 @@ impl<'a, 't> Writer<'a, 't> {
     }
 }
 
-/// Renders each line of code as a separate row. Long lines wrap in the page's narrow text column, so each row has a
-/// hanging indent.
+/// Renders each line of code as a separate element that records the line's indentation. When a long line wraps, the
+/// stylesheet can then indent the continuation.
 fn render_rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
     html! {
         @for line in code.split_inclusive('\n') {

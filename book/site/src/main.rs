@@ -1,12 +1,12 @@
 //! `book-site`: builds the book's static site and serves it locally.
 //!
-//! The book's lessons are the READMEs in `challenges/`. Each lesson becomes a page. Any repository file that is linked
-//! from a page also becomes a page, so all links work offline. A lesson includes example runs, called *scenarios*.
-//! Readers run them in the *simulator*, a WebAssembly module.
+//! The book's lessons are the READMEs in `challenges/`. Each lesson becomes a page. If a page links to a file in the
+//! repository, that file becomes a page too, so all links work offline. A lesson includes example runs, called
+//! *scenarios*. Readers run the scenarios in the *simulator*, a WebAssembly module.
 //!
 //! - `site.rs` follows links and generates a page for each linked file;
 //! - `lesson.rs` renders a README, `excerpt.rs` locates its code excerpts, and `highlight.rs` highlights code;
-//! - `claims.rs` checks that each lesson's node implementations exist, and that its scenarios give the stated verdicts;
+//! - `claims.rs` verifies that the nodes named in a lesson exist, and that each scenario gets its stated verdict;
 //! - `own.rs` builds the pages on which readers write their own node;
 //! - `page.rs` has the shared page layout;
 //! - `assets.rs` writes the shared assets, and runs `bundle.mjs` to bundle the scripts;
@@ -44,7 +44,7 @@ struct Arguments {
     /// The site's public address, such as `https://example.org/book/`. It is needed for link previews.
     #[arg(long, value_name = "URL")]
     url: Option<SiteUrl>,
-    /// Builds faster, by using lighter compression for the module and by not checking the scenarios' verdicts.
+    /// Builds faster: compresses the WebAssembly module less, and does not check the scenarios' verdicts.
     #[arg(long)]
     draft: bool,
     /// Serves the site on this machine until Ctrl-C.

@@ -41,7 +41,7 @@ pub const CHALLENGES: [(&str, &str); 6] = [
 /// The path of the document that describes the JavaScript API for writing nodes.
 pub const API_REFERENCE_PATH: &str = "book/own/api.md";
 
-/// The directory of task texts. It has one file per official challenge, such as `3c.md`.
+/// The directory of task texts. It has one file per challenge, such as `3c.md`.
 pub const TASK_TEXT_DIR: &str = "book/own/tasks";
 
 /// The code that the editor initially contains.
@@ -56,15 +56,15 @@ async function handle(request, cx) {
 }
 ";
 
-/// The test of an official Gossip Glomers challenge, in the form that the web page needs to run it.
+/// The official test of a Gossip Glomers challenge, in the form that the web page needs to run it.
 #[derive(Debug, PartialEq, Serialize)]
 pub struct Test {
-    /// The number of the challenge, such as `3d`.
+    /// The challenge's ID, such as `3d`.
     pub name: String,
-    /// The cluster and load parameters, which the page sends to the simulator in a request. The field is named
-    /// `question` because the page's scripts use that word for such a request.
+    /// The parameters of the test, such as the node count. The page sends them to the simulator in a request, which the
+    /// page's scripts call a *question*.
     question: BTreeMap<&'static str, serde_json::Value>,
-    /// The performance targets of Fly.io's challenge, keyed by their names in `suites.toml`.
+    /// The challenge's performance targets, by name. The names are the same as in `suites.toml`.
     targets: BTreeMap<String, f64>,
 }
 
@@ -76,11 +76,11 @@ struct Suites {
 
 #[derive(Deserialize)]
 struct Suite {
-    /// The number of the official challenge, or `None` if the suite is not an official test.
+    /// The ID of the official challenge, such as `3d`, or `None` if the suite is not an official test.
     challenge: Option<String>,
     /// The command-line options for `eddy test`.
     options: String,
-    /// The performance targets of Fly.io's challenge.
+    /// The challenge's performance targets. They come from Fly.io, which published Gossip Glomers.
     #[serde(default)]
     fly: BTreeMap<String, f64>,
 }
@@ -136,6 +136,7 @@ fn request_fields(options: &str) -> Result<BTreeMap<&'static str, serde_json::Va
     }
     if let Some(concurrency) = concurrency {
         let nodes = fields.get("nodes").and_then(serde_json::Value::as_u64);
+        // A suffix `n` multiplies the value by the node count, as in `2n`.
         let count = match concurrency.strip_suffix('n') {
             Some(per_node) => per_node.parse::<u64>()? * nodes.unwrap_or(1),
             None => concurrency.parse()?,
@@ -162,8 +163,8 @@ pub fn read_protocol(repository: &Path, protocol_path: &str) -> Result<[String; 
     Ok([task, requirements.to_owned()])
 }
 
-/// Returns a hint for each step of a lesson. A hint is a pair of the step's name and the text before the step's first
-/// code block.
+/// Returns a hint for each step of a lesson. A hint is a `(name, text)` pair. The text is the start of the step's
+/// section, up to the first code block.
 pub fn extract_hints(lesson: &str) -> Vec<(String, String)> {
     let sections = lesson.split("\n## ").skip(1);
     let steps = sections.filter_map(|section| {
@@ -183,7 +184,7 @@ pub fn extract_hints(lesson: &str) -> Vec<(String, String)> {
 
 /// The rendered text sections of an editor page.
 pub struct Texts<'a> {
-    /// The number and the task text of each official challenge.
+    /// The ID (such as `3d`) and the task text of each official challenge.
     pub tasks: Vec<(&'a str, Markup)>,
     /// The requests and replies of the workload.
     pub protocol: Markup,

@@ -44,8 +44,8 @@ pub struct Page<'a> {
     pub nav: Markup,
     /// The main content of the page.
     pub content: Markup,
-    /// The data for the page's scripts, or `None` if the page has no cluster view. The data describes the challenge. On
-    /// a page with a code editor, it also has the key `tests`. On other pages, it lists the simulated runs instead.
+    /// The data for the page's scripts, or `None` if the page has no cluster view. The data always describes the
+    /// challenge. It also contains either the key `tests` (if the page has a code editor) or a list of simulated runs.
     pub page_data: Option<Json>,
 }
 
@@ -94,7 +94,7 @@ impl Page<'_> {
                     meta name="twitter:card" content="summary_large_image";
                     link rel="icon" href="data:,";
                     link rel="stylesheet" href={ (root) "book.css" };
-                    // `own.css` and `own.js` implement the pages on which readers write their own node.
+                    // `own.css` and `own.js` implement the editor, in which readers write their own node.
                     @if has_editor {
                         link rel="stylesheet" href={ (root) "own.css" };
                         script src={ (root) "own.js" } defer {}

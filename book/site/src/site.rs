@@ -26,7 +26,8 @@ pub struct Options<'a> {
     pub module: &'a Path,
     pub out: &'a Path,
     pub url: Option<&'a SiteUrl>,
-    /// Whether to build faster, by compressing less and by not checking the verdicts of the lessons' simulations.
+    /// Whether to make a quick draft build. A draft build uses less compression, and skips the check that each
+    /// simulation in a lesson produces its expected verdict.
     pub is_draft: bool,
 }
 
@@ -53,8 +54,8 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         seen: BTreeSet::new(),
         pending: Vec::new(),
     };
-    // The lessons' pages are written below. Mark their files as seen, so that a link to a lesson does not queue a
-    // second page for it.
+    // The loop below writes a page for each lesson's README. Mark those READMEs as seen, so that a link to a lesson
+    // does not queue a duplicate page.
     let readme_path = |name: &str| Path::new("challenges").join(name).join("README.md");
     site.seen
         .extend(LESSONS.iter().map(|entry| readme_path(entry.name)));
@@ -103,15 +104,16 @@ struct Site<'a> {
     pending: Vec<PathBuf>,
 }
 
-/// Resolves the links and code excerpts of one file.
+/// Resolves the links and code excerpts in the Markdown text of one file.
 struct FileResolver<'a, 'b> {
     site: &'a mut Site<'b>,
     /// The file that contains the text. The links in the text are relative to this file.
     file: &'a Path,
-    /// The path of the page that displays the text. The generated URLs are relative to the page's directory. The file
-    /// name is ignored, so callers may pass the path of the page's Markdown source instead.
+    /// The path of the page that displays the text. The generated URLs are relative to this page. Only the directory
+    /// part matters, so any file name will do.
     page: &'a Path,
-    /// The source files to search for code excerpts, or `None` if excerpts should not link to their source.
+    /// The source files from which the text quotes code excerpts. If this is `None`, excerpts do not link to their
+    /// source.
     sources: Option<Sources>,
 }
 
@@ -186,7 +188,8 @@ impl Site<'_> {
         })
     }
 
-    /// Writes the editor page for the challenge `name`. `protocol_path` locates the description of its protocol.
+    /// Writes the editor page for the challenge `name`. `protocol_path` is the Markdown file that describes the
+    /// challenge's protocol.
     fn write_editor_page(&mut self, name: &str, protocol_path: &str) -> Result<()> {
         let repository = self.repository.clone();
         let folder = Path::new("challenges").join(name);
@@ -285,7 +288,8 @@ impl Site<'_> {
 
     /// Returns the URLs of the introduction ("lesson 0"), the glossary and the README, relative to `page`.
     fn common_links(&mut self, page: &Path) -> Links {
-        // The targets are relative to the repository root, so resolve them as links in an imaginary top-level file.
+        // The targets are relative to the repository root, so pretend that the links appear in a top-level file named
+        // `index`.
         let mut link = |target| self.resolve_link(Path::new("index"), page, target);
         Links {
             basics: link(BASICS_PATH),
@@ -360,8 +364,8 @@ impl Site<'_> {
         } else {
             let text = String::from_utf8_lossy(&fs::read(&absolute_path)?).into_owned();
             match extension {
-                // A Markdown file that contains the placeholder `@CRATE@` is a template. Templates are shown as source
-                // code, in the next arm.
+                // A Markdown file that contains the placeholder `@CRATE@` is a template. The next match arm shows
+                // templates as source code.
                 "md" if !text.contains("@CRATE@") => {
                     let mut resolver = FileResolver {
                         site: self,

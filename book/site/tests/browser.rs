@@ -1,5 +1,5 @@
-//! Builds the site, and runs the JavaScript tests in `pages/` against it in real browsers. Other tests here lint the
-//! book's JavaScript, and check that the build rejects a faulty lesson.
+//! Builds the book's website, and tests it in real browsers by running the JavaScript tests in `pages/`. Other tests
+//! here lint the book's JavaScript, and check that the build rejects a faulty lesson.
 //!
 //! In this file, `module` means the WebAssembly module that contains the book's simulator.
 
@@ -81,8 +81,8 @@ fn pages_work_in_browsers() {
         skipped("the smoke test in WebKit needs WebKitWebDriver and Xvfb on the PATH");
     }
     let site = tempfile::tempdir().unwrap();
-    // With `--draft`, the build does not check the verdicts of the lessons' simulations. That check is unnecessary
-    // here, because the JavaScript tests run all of those simulations.
+    // A normal build runs the lessons' simulations to check their verdicts. `--draft` skips that check, which is
+    // unnecessary here because the JavaScript tests run the same simulations.
     assert_succeeds(book_site_command(Path::new(".."), &module, site.path()).arg("--draft"));
     assert_succeeds(
         Command::new("node")
@@ -91,9 +91,9 @@ fn pages_work_in_browsers() {
     );
 }
 
-/// A step is one of a lesson's node implementations. The test writes two faulty lessons. The kafka lesson names the
-/// step `paxos`, which does not exist. The broadcast lesson expects the verdict `invalid` from the step `flood`, which
-/// passes when there are no faults.
+/// A lesson presents several implementations of a node, called *steps*. This test writes two faulty lessons. The kafka
+/// lesson refers to a nonexistent step, `paxos`. The broadcast lesson wrongly expects the step `flood` to be `invalid`
+/// in a run without faults.
 #[test]
 #[ignore = "needs WebAssembly; `make ci` runs it"]
 fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {

@@ -1,7 +1,7 @@
 //! `glomers-lesson`: replays a simulated run that a lesson cites. `make lesson-NAME` calls this program.
 //!
-//! A lesson solves a challenge in *steps*, each of which is a node implementation. Each run specifies a step, and
-//! `--step` overrides that choice.
+//! A lesson presents a series of node implementations, called *steps*. The challenge's `lesson.toml` defines the runs,
+//! including the step that each run uses. `--step` selects a different step.
 
 use std::io::{self, Write};
 use std::path::PathBuf;

@@ -18,7 +18,7 @@ use super::{Challenge, MakeNode, Setting, Step, steps_from_enum};
 /// The time that a simulated disk takes to make a write durable.
 const SYNC_TIME: Duration = ms(1);
 
-/// A run with five nodes. It has only a few operations per second, so that a reader can follow each message.
+/// The parameters of a five-node run. The request rate is low, so that the book's readers can follow each message.
 const FIVE_NODES: Setting = Setting {
     nodes: 5,
     rate: 3.0,
@@ -26,7 +26,7 @@ const FIVE_NODES: Setting = Setting {
     seconds: 12,
 };
 
-/// A run with three nodes. This is the smallest cluster that still has a majority after one node fails.
+/// The parameters of a three-node run. A smaller cluster would lose its majority if one node failed.
 const THREE_NODES: Setting = Setting {
     nodes: 3,
     rate: 5.0,
@@ -115,7 +115,8 @@ pub fn all() -> Vec<Challenge> {
                 any_node(jobs::Jobs::new(cx, policy))
             }),
         )
-        // Make each job take about half a second. Longer jobs mean fewer jobs per run.
+        // With 100 ms per unit of work, an average job takes about a third of a second. Such slow jobs keep the number
+        // of jobs in a run small.
         .with_options(&[("ms-per-unit", "100")]),
     ]
 }
@@ -200,10 +201,10 @@ fn lin_kv_steps() -> Vec<Step> {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
-    // The flawed step is the lesson's `simple` step with one bug: it commits an entry without checking the entry's
-    // term. The two steps must get the same random numbers, so that they behave identically until the bug occurs.
-    // Opening a disk consumes random numbers, and `simple` opens a disk. The flawed step therefore opens a disk too,
-    // but never uses it.
+    // `no-term-check` is a copy of the step `simple` with one deliberate bug: it commits a log entry without checking
+    // the entry's term. Both steps must get the same random numbers, so that they behave identically until the bug
+    // occurs. `simple` opens a disk, and doing so consumes random numbers. `no-term-check` must therefore open a disk
+    // too, although it never uses the disk.
     let flawed_step = step_with_disks(
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",

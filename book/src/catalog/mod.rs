@@ -36,7 +36,7 @@ pub struct Challenge {
 /// One of the successive node implementations in a lesson.
 #[derive(Clone, Serialize)]
 pub struct Step {
-    /// The step's name, which is also its value for the `--strategy` flag.
+    /// The step's name. On the command line, `--strategy NAME` selects the step.
     pub name: String,
     /// The other names that `--strategy` accepts for this step.
     #[serde(skip)]
@@ -46,7 +46,7 @@ pub struct Step {
     /// The default cluster and load for this step.
     pub setting: Setting,
     /// The default commands for this step. Commands control a run while it is in progress, for example by injecting
-    /// faults. The text has one command per line, in the format of a [schedule](eddy_bench::steering) file.
+    /// faults. The text has one command per line, as in a [schedule](eddy_bench::steering) file.
     pub commands: String,
     /// Creates a node factory. Each run gets its own factory, so that runs do not share durable state.
     #[serde(skip)]
@@ -121,8 +121,8 @@ impl Step {
         Step::with_node_factory(name, summary, setting, move || Rc::clone(&make_node))
     }
 
-    /// Creates a step that calls `new_node_factory` once per cluster. Each factory can own resources that survive node
-    /// restarts, such as disks.
+    /// Creates a step that calls `new_node_factory` once per run. The resulting factory can own disks or other
+    /// resources that survive node restarts.
     fn with_node_factory(
         name: &str,
         summary: &str,
@@ -153,7 +153,7 @@ impl Step {
         self.name == name || self.aliases.iter().any(|alias| alias == name)
     }
 
-    /// Returns the node factory for a new cluster.
+    /// Creates the node factory for a new run.
     pub(crate) fn node_factory(&self) -> MakeNode {
         (self.new_node_factory)()
     }

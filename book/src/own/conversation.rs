@@ -30,11 +30,11 @@ const CATALOG_REQUEST: &str = r#""catalog""#;
 /// * `shrunk` holds a token from the shrinker, the tool that minimizes a failing run. The run then includes only the
 ///   operations and faults that the token selects.
 ///
-/// If the request sets [`own`](RunRequest::own), the caller executes its own node code, and the simulator provides
-/// everything else. The simulator first returns an [`EventBatch`](super::EventBatch) for the nodes to process. The
-/// caller replies with a [`NodeOutput`](super::NodeOutput). These two steps repeat until the simulator returns the
-/// [`RunResponse`], with an additional list of `warnings`. If the caller sends a new request instead of node output,
-/// the run is abandoned.
+/// If the request sets [`own`](RunRequest::own), the caller runs the nodes itself, and the simulator provides the rest
+/// of the cluster. The simulator first returns an [`EventBatch`](super::EventBatch) for the nodes to process. The
+/// caller replies with a [`NodeOutput`](super::NodeOutput). These two steps repeat until the run ends. The simulator
+/// then returns a [`RunResponse`] that has an extra `warnings` field. If the caller sends a new request instead of node
+/// output, the run is abandoned.
 #[derive(Default)]
 pub struct Conversation {
     suspended: Option<SuspendedRun>,
@@ -44,7 +44,7 @@ pub struct Conversation {
 struct Request {
     run_request: RunRequest,
     network: Network,
-    /// A token that selects the operations and faults of a minimized run.
+    /// A token from the shrinker. It selects the operations and faults to keep.
     shrunk: Option<String>,
 }
 

@@ -1,5 +1,5 @@
-//! Simulates a cluster in which the caller executes the node code. For example, a web page of the book can execute
-//! nodes that the user has written in JavaScript.
+//! Simulates a cluster of the user's own nodes, whose code runs in the caller. For example, the caller can be a web
+//! page that executes nodes written in JavaScript.
 //!
 //! The simulation is suspended while the nodes execute, so one run takes several round trips between the caller and a
 //! [`Conversation`]. In each round trip, the `Conversation` returns a batch of events, and the caller replies with the

@@ -23,7 +23,7 @@ const MAX_ROUND_TRIPS_PER_INSTANT: u32 = 10_000;
 pub struct EventBatch {
     /// The time since the cluster started, in microseconds.
     pub at: u64,
-    /// The events, as `(node index, event)` pairs. Any timers that are due fire after these events.
+    /// The events, as `(node index, event)` pairs. The nodes process these events before they run any expired timers.
     pub nodes: Vec<(usize, NodeEvent)>,
 }
 
@@ -41,7 +41,7 @@ pub enum NodeEvent {
     Pause,
     /// The node resumes.
     Resume,
-    /// The node's wall clock is now offset by this many milliseconds.
+    /// The offset of the node's wall clock is set to this many milliseconds.
     Clock(i64),
 }
 

@@ -1,8 +1,9 @@
 //! Searches for a small *attack*: a sequence of operations and faults that makes a node overwrite a committed log
 //! entry.
 //!
-//! Each lesson that shows an attack records it in `lesson.toml`. A replay therefore needs only one run, and all node
-//! implementations face the same attack. If a code change breaks the recorded attack, this search finds a replacement.
+//! Each lesson that shows an attack records it in `lesson.toml`. The attack can then be replayed without a search, and
+//! all node implementations face the same attack. If the recorded attack stops working after a code change, this module
+//! finds a replacement.
 //!
 //! For each seed, the search simulates a run with the *adversary*, a nemesis that watches the cluster to choose its
 //! faults. If an entry is overwritten, the search *shrinks* the run: it removes the operations and faults that the
@@ -24,7 +25,7 @@ const MAX_SEEDS: u64 = 2000;
 /// attack.
 const CANDIDATE_COUNT: usize = 5;
 
-/// The budget for shrinking one attack, as a multiple of the cost of running the attack once.
+/// The budget for shrinking one attack, as a multiple of the cost of the original run.
 const SHRINK_BUDGET: u64 = 1000;
 
 /// A shrunk run that overwrites a committed entry.
@@ -66,10 +67,11 @@ pub(super) fn suggest_replacement(
     ))
 }
 
-/// Simulates one seed, and shrinks the attack that it finds. Returns `None` if the seed yields no suitable attack.
+/// Simulates a run with one seed, and shrinks the run if it contains an attack. Returns `None` if the seed yields no
+/// suitable attack.
 ///
-/// A suitable attack overwrites a committed entry. It must also produce the expected verdict for each *step* (node
-/// implementation) that the lesson tests with it.
+/// A suitable attack overwrites a committed entry. The lesson replays the attack against several node implementations,
+/// called *steps*, and each step must get the verdict that the lesson expects.
 fn find_attack(
     challenge: &str,
     lesson_run: &LessonRun,

@@ -1,6 +1,7 @@
 //! Rewrites the fenced code blocks of a README, and finds the `make lesson-NAME` commands in its text.
 
-/// The prefix of the `make` commands that replay a run. A *run* is a named simulation in a lesson.
+/// The prefix of the `make` commands that replay a *run*, which is a named simulation. Each challenge's README is a
+/// lesson that presents several runs.
 const COMMAND_PREFIX: &str = "make lesson-";
 
 /// A parsed `make lesson-NAME` command.
@@ -14,7 +15,8 @@ pub(super) struct Command<'a> {
 }
 
 impl<'a> Command<'a> {
-    /// Parses `make lesson-CHALLENGE RUN=name`, optionally followed by `STEP=name`.
+    /// Parses `make lesson-NAME RUN=name`, optionally followed by `STEP=name`. The word after `lesson-` must equal
+    /// `challenge`.
     pub fn parse(text: &'a str, challenge: &str) -> Result<Command<'a>, String> {
         let arguments = text.strip_prefix(COMMAND_PREFIX).unwrap_or_default();
         let words: Vec<&str> = arguments.split([' ', '=']).collect();

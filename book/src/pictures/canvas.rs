@@ -13,7 +13,7 @@ const WIDTH: f64 = 960.0;
 pub(super) const LEFT: f64 = 118.0;
 /// The x coordinate at which the lanes end.
 pub(super) const RIGHT: f64 = WIDTH - 36.0;
-/// The height of the bottom margin, which holds the time labels and the legend below the last lane.
+/// The height of the margin below the last lane. This margin holds the time labels and the legend.
 const BOTTOM_MARGIN: f64 = 92.0;
 /// Half the height of the bar that shows a node's state.
 pub(super) const HALF_BAR_HEIGHT: f64 = 14.0;
@@ -91,7 +91,8 @@ impl Canvas {
         self.svg.text("small", (16.0, y + 19.0), note);
     }
 
-    /// Draws a lost message. Its line stops short of `target_lane`. Returns the position of the line's end.
+    /// Draws a lost message as a line that stops short of `target_lane`. `class` is the line's CSS class. Returns the
+    /// position of the line's end.
     pub fn draw_lost_message(
         &mut self,
         class: &str,
@@ -99,7 +100,8 @@ impl Canvas {
         target_lane: usize,
         ends_in_cross: bool,
     ) -> (f64, f64) {
-        // The line aims at a point 75 pixels to the right on the target lane, and covers 40% of the way.
+        // The message would have reached the target lane 75 pixels to the right of `source`. Draw only the first 40% of
+        // that path.
         let destination = OnLane {
             lane: target_lane,
             along: source.along + 75.0,

@@ -9,8 +9,8 @@ use super::scene::{Lane, Message, Role, Scene};
 const CHAR_WIDTH: f64 = 8.6;
 /// The approximate width of a bold character, in pixels.
 const BOLD_CHAR_WIDTH: f64 = 9.8;
-/// The shortest forwarding delay that the picture shows, in microseconds. A forwarding delay lasts from when a node
-/// receives the value until the node forwards it.
+/// A node may wait between receiving the value and forwarding it. The picture shows such a wait only if it lasts at
+/// least this many microseconds.
 const MIN_WAIT_US: i64 = 20_000;
 
 /// Returns the picture as a standalone SVG document.
@@ -78,7 +78,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// Draws a lane's labels on top of the messages.
+    /// Draws a lane's labels. This is done after the messages are drawn, so that no arrow covers a label.
     fn draw_labels(&mut self, index: usize, lane: &Lane) {
         let (canvas, y) = (&mut self.canvas, LANES.across(index));
         let value = &self.scene.value;
@@ -118,7 +118,7 @@ impl Drawing<'_> {
             let endpoints = [source, canvas.point_on_lane(message.to, received_at)];
             LANES.message(&mut canvas.svg, class, endpoints, LEFT..RIGHT);
         } else if message.role == Role::CarriesValue {
-            // Only a lost message that carried the value ends in a cross.
+            // The message was lost while it carried the value. The argument `true` marks this loss with a cross.
             canvas.draw_lost_message("lost", source, message.to, true);
         } else {
             canvas.draw_lost_message(class, source, message.to, false);

@@ -1,5 +1,8 @@
-//! Draws a picture for a lesson: the messages that nodes, services and clients exchange during a short interval. Each
-//! node or service has a horizontal line, called its *lane*, and time runs to the right.
+//! Draws a picture of the messages that nodes, services and clients exchange during a short interval. The lessons use
+//! such pictures as illustrations.
+//!
+//! Each node or service has a horizontal line, called its *lane*, and time runs to the right. Arrows between the lanes
+//! show messages. A *bar* on a lane shows how long a fault or a node's state lasted.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -27,7 +30,7 @@ const REPLY_LABEL_CLASSES: &str = "waits-text halo";
 /// The CSS classes of the label on a lost message.
 const LOST_LABEL_CLASSES: &str = "never-text halo";
 
-/// The specification of a picture, as written in a `[run.exchange]` table of `lesson.toml`.
+/// The specification of a picture. It is read from a `[run.exchange]` table in `lesson.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Exchange {
@@ -38,7 +41,7 @@ pub(super) struct Exchange {
     /// The names of the nodes and services, from top to bottom. An entry can have a note after the name. For example,
     /// `n0 the leader` draws the note "the leader" below the name `n0`.
     lanes: Vec<String>,
-    /// The start time of the picture, in seconds since the start of the run's history.
+    /// The start time of the picture, in seconds since the run's history began.
     #[serde(rename = "from")]
     start_secs: f64,
     /// The duration that the picture covers, in milliseconds.
@@ -48,17 +51,19 @@ pub(super) struct Exchange {
     /// condition matches a message provides the label. A message that matches no rule is drawn faintly, without a
     /// label.
     ///
-    /// A condition has one of three forms. A message type, such as `write`, matches the messages of that type. A
-    /// [JSON pointer](Json::pointer), such as `/key`, matches if the body has that field. A pointer with a value, such
-    /// as `/key=a`, matches if the field has that value.
+    /// A condition has one of three forms:
     ///
-    /// A template can contain pointers in braces, as in `write {/value}`. Each pointer is replaced by the value of its
-    /// field.
+    /// - A message type, such as `write`, matches the messages of that type.
+    /// - A [JSON pointer](Json::pointer), such as `/key`, matches if the message body has that field.
+    /// - A pointer with a value, such as `/key=a`, matches if the field has that value.
+    ///
+    /// A template can contain JSON pointers in braces, as in `write {/value}`. Each pointer is replaced by the value of
+    /// that field in the message body.
     texts: Vec<(String, String)>,
-    /// Selects a node state to draw as a bar on the node's lane. The tuple holds a JSON pointer, an expected value and
-    /// a label template. The pointer selects a field of the state that the node [reports](glomers::Context::show), and
-    /// the bar is drawn while that field has the expected value. In the expected value, `{}` stands for the node's
-    /// name.
+    /// The rule for drawing state bars, as a tuple of a JSON pointer, an expected value and a label template. Each node
+    /// [reports](glomers::Context::show) its state as JSON, and the pointer selects a field of that state. The node's
+    /// lane has a bar for as long as the field has the expected value. In the expected value, `{}` stands for the
+    /// node's name.
     state: Option<(String, String, String)>,
 }
 
@@ -147,7 +152,7 @@ type Label = (&'static str, (f64, f64), String);
 struct Drawing<'a> {
     exchange: &'a Exchange,
     table: &'a MessageTable,
-    /// The start time of the picture, in microseconds since the start of the run's history.
+    /// The start time of the picture, in microseconds since the run's history began.
     origin_us: i64,
     canvas: Canvas,
     /// The index of each lane, keyed by endpoint name.
@@ -157,8 +162,8 @@ struct Drawing<'a> {
 }
 
 impl Drawing<'_> {
-    /// Draws a message between two lanes as an arrow, and a message to or from a client as a dot on the node's lane.
-    /// Does not draw the message's label, but returns it, if there is one.
+    /// Draws a message. A message between two lanes becomes an arrow. A message to or from a client becomes a dot on
+    /// the node's lane. Returns the message's label, if there is one, so that the caller can draw it later.
     fn draw_message(&mut self, row: &MessageRow, text: Option<String>) -> Option<Label> {
         let sent_us = row.sent_us - self.origin_us;
         let received_us = row.received_us.map(|time_us| time_us - self.origin_us);
@@ -208,9 +213,9 @@ impl Drawing<'_> {
                     self.canvas.point_on_lane(to, received_us),
                 ];
                 LANES.message(&mut self.canvas.svg, class, ends, LEFT..RIGHT);
-                // The label normally goes at the arrow's midpoint. That spot is crowded if it lies on a lane. It is
-                // also crowded if there are only two lanes, because the arrows then cross in the middle. In both cases,
-                // move the label toward the sender.
+                // The label normally goes at the arrow's midpoint, but that spot is crowded in two cases. The midpoint
+                // may lie on another lane. Or the picture may have only two lanes, so that the arrows cross in the
+                // middle. In both cases, move the label toward the sender.
                 let is_midpoint_crowded =
                     from.abs_diff(to) % 2 == 0 || self.lane_indexes.len() == 2;
                 let fraction = if is_midpoint_crowded { 0.3 } else { 0.5 };
@@ -287,16 +292,15 @@ impl Drawing<'_> {
                     .is_some_and(|field| *field == *expected_value);
                 (time_us, is_match.then(|| fill_template(template, &state)))
             });
-            // Each change holds a time and the bar's label from that time on. A label of `None` means that there is no
-            // bar.
+            // Each element of `changes` is a time and the label that the bar has from then on. `None` means that there
+            // is no bar.
             let mut changes: Vec<(i64, Option<String>)> = reports.collect();
             for &(_, fault, start_us, end_us) in
                 node_faults.iter().filter(|(node, ..)| *node == name)
             {
                 let previous_change = changes.iter().rfind(|(time_us, _)| *time_us <= start_us);
                 let previous_text = previous_change.and_then(|(_, text)| text.clone());
-                // A kill or a pause ends the bar. The bar continues after a pause, because a paused node keeps its
-                // state.
+                // A kill ends the bar. A pause only interrupts the bar, because a paused node keeps its state.
                 match fault {
                     "kill" => changes.push((start_us, None)),
                     "pause" => changes.extend([(start_us, None), (end_us, previous_text)]),
@@ -304,7 +308,7 @@ impl Drawing<'_> {
                 }
                 changes.sort_by_key(|(time_us, _)| *time_us);
             }
-            // Close the last bar with a change beyond the end of the picture.
+            // Close the last bar by adding a change at a time after the end of the picture.
             changes.push((i64::MAX / 2, None));
             let mut open_bar: Option<(i64, String)> = None;
             for (time_us, text) in changes {

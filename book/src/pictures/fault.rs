@@ -20,8 +20,8 @@ pub(super) struct Fault {
 impl Fault {
     /// Returns the faults that are active during `span`.
     ///
-    /// `lanes` names the nodes from top to bottom. `origin_us` is the time in the run's history that the picture shows
-    /// as zero. `span` is the picture's time range, in microseconds relative to that zero.
+    /// `lanes` names the nodes from top to bottom. `origin_us` is the picture's time zero, as a timestamp in the run's
+    /// history. `span` is the picture's time range, in microseconds since time zero.
     pub fn overlapping(
         run: &Run,
         lanes: &[&str],

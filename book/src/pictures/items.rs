@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-/// The keywords that declare an item. The keyword `type` is omitted, because the source of a typical node has both
-/// `enum Request` and `type Request = Request;`. The name `Request` would then match two items.
+/// The keywords that declare an item. `type` is omitted, because it would make the name `Request` ambiguous: a typical
+/// solution contains both `enum Request` and `type Request = Request;`.
 const KEYWORDS: [&str; 5] = ["fn", "struct", "enum", "trait", "const"];
 
 /// Returns the source text of the item called `name`, including its doc comment and attributes. The text is unindented

@@ -2,8 +2,7 @@
 //! README.
 //!
 //! Each `[[run]]` table in `lesson.toml` defines one scenario, which the code calls a *run*. A *step* is one of the
-//! lesson's node implementations. A *claim* states the verdict and the output that are expected when a given step runs
-//! in a given scenario.
+//! lesson's node implementations. A *claim* states the expected verdict and output for one step in one scenario.
 
 use std::collections::BTreeMap;
 use std::convert::identity;
@@ -30,7 +29,7 @@ pub struct Lesson {
     pub readme: String,
     /// The file name and the SVG text of each picture.
     pub pictures: Vec<(String, String)>,
-    /// One line of metrics for each run.
+    /// The metrics (numeric results), with one line of text for each run.
     pub figures: Vec<String>,
 }
 
@@ -43,8 +42,8 @@ impl Lesson {
     /// # Errors
     ///
     /// Returns an error if a run cannot be simulated, or if its result differs from what `lesson.toml` claims. Also
-    /// returns an error if the README refers to missing code, or shows a command that no claim covers. The error
-    /// message has one paragraph per problem.
+    /// returns an error if the README refers to missing code, or shows a command for which `lesson.toml` has no claim.
+    /// The error message has one paragraph per problem.
     pub fn of(folder: &Path) -> Result<Option<Lesson>, String> {
         if !folder.join("lesson.toml").exists() {
             return Ok(None);
@@ -82,7 +81,7 @@ impl Lesson {
             }
             // `run.overwrite` is a picture that shows how a committed log entry gets overwritten. A run with such a
             // picture replays a stored sequence of faults, and after a code change that sequence may no longer have the
-            // same effect. If the run's claims failed, search for a new sequence.
+            // same effect. If any claim about the run failed, search for a new sequence.
             if run.overwrite.is_some() && problems.len() > previous_problem_count {
                 problems.push(attack::suggest_replacement(challenge, run).unwrap_or_else(identity));
             }
@@ -103,9 +102,9 @@ impl Lesson {
         self.readme.replace('\n', " ").contains(phrase)
     }
 
-    /// Runs the scenario with the claim's step, and checks the verdict and the output against the claim. Updates the
-    /// metrics in the README sentences that `claim.says` lists. If the claim is about the scenario's default step
-    /// (`run.step`), also records the metrics and draws the pictures.
+    /// Runs the scenario with the claim's step, and checks the verdict and the output against the claim. `claim.says`
+    /// lists the README sentences that quote metrics, and this method updates the numbers in those sentences. If the
+    /// claim is about the scenario's default step (`run.step`), also records the metrics and draws the pictures.
     fn check_claim(
         &mut self,
         challenge: &str,
@@ -163,7 +162,7 @@ impl Lesson {
     }
 
     /// Regenerates the README's fenced blocks of code and console output, and checks that its JSON blocks parse. Fails
-    /// if the README shows a `make lesson-NAME` command that no claim covers.
+    /// if the README shows a `make lesson-NAME` command whose run and step have no claim.
     fn fill_blocks<'r>(
         &mut self,
         folder: &Path,

@@ -30,7 +30,7 @@ const CHAR_WIDTH: f64 = 9.0;
 /// The y coordinates of the text baselines for the request and the reply.
 const BASELINES: [f64; 2] = [62.0, 162.0];
 
-/// The picture's specification in `lesson.toml`. The picture shows one client request and its reply.
+/// A picture of one client request and its reply, as specified in a `lesson.toml` file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Lines {
@@ -69,8 +69,8 @@ fn parse_body(table: &MessageTable, row: &MessageRow) -> Json {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }
 
-/// Returns the byte ranges of the field values in a JSON line. A nested object gets no range, but the values inside it
-/// do.
+/// Returns the byte ranges of the field values in a JSON line. If a value is an object, the result has the ranges of
+/// that object's field values instead.
 fn value_ranges(line: &str) -> Vec<Range<usize>> {
     let mut ranges = Vec::new();
     let mut offset = 0;

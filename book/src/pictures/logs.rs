@@ -1,7 +1,8 @@
-//! Draws the replicated logs of several nodes at selected times. Each entry is a box. The box is an outline while the
-//! node considers the entry uncommitted, and is filled afterward.
+//! Draws the replicated logs of several nodes at selected times. Each entry is a box. The box is filled if the node
+//! knows that the entry is committed, and has a dashed outline otherwise.
 //!
-//! Some nodes keep no log, and report their stored values instead. Those values are drawn like committed entries.
+//! Some node implementations have no log, and report their stored values instead. Those values are drawn like committed
+//! entries.
 
 use eddy_bench::simulation::Run;
 use eddy_bench::svg::{Svg, px};
@@ -55,8 +56,8 @@ pub(super) struct Logs {
     /// The moments to draw, one per column. Each is a pair of a time (in seconds since the history began) and a
     /// caption.
     pub moments: Vec<(f64, String)>,
-    /// The first log index to draw. If this is set, each entry is also labeled with its term. If it is `None`, the
-    /// picture shows the end of each log.
+    /// The log index at which drawing starts. Setting it also labels each entry with its term. With `None`, the picture
+    /// shows the last entries of each log, without terms.
     pub from_index: Option<usize>,
 }
 
@@ -167,7 +168,7 @@ fn draw_legend(svg: &mut Svg, y: f64) {
     }
 }
 
-/// Returns the last state that the node reported by `time_secs`, or `None` if the node is down at that time.
+/// Returns the node's most recently reported state as of `time_secs`, or `None` if the node is down at that time.
 fn state_at(run: &Run, node: &str, time_secs: f64) -> Result<Option<State>, String> {
     let time_us = (time_secs * 1e6).round() as i64;
     let is_dead = fault_intervals(run.history()).iter().any(|fault| {

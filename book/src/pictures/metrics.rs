@@ -9,7 +9,7 @@ use eddy_bench::simulation::Run;
 /// Metrics as `(name, value)` pairs, in the order in which the test harness prints them. An example name is `msgs/op`.
 type MetricList = [(String, f64)];
 
-/// Returns the run's metrics. These are the metrics that a test suite compares with its target values.
+/// Returns the run's metrics.
 pub(super) fn compute(run: &Run) -> Vec<(String, f64)> {
     let metrics = Metrics::read(&run.results().to_edn(), run.history());
     metrics
@@ -96,8 +96,8 @@ fn split_template(template: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
     }
 }
 
-/// Checks whether the text at offset `start` consists of `literals`, with a number between each literal and the next.
-/// If so, returns the byte ranges of those numbers.
+/// Matches `literals` against the text at offset `start`, and expects a number between each literal and the next.
+/// Returns the byte ranges of the numbers, or `None` if the text does not match.
 fn match_numbers(text: &str, start: usize, literals: &[&str]) -> Option<Vec<Range<usize>>> {
     let mut offset = start + match_prefix(literals[0], &text[start..])?;
     let mut ranges = Vec::new();
@@ -125,8 +125,8 @@ fn match_prefix(prefix: &str, text: &str) -> Option<usize> {
         .then_some(prefix.len())
 }
 
-/// Formats a rounded value. Values below 10 get two decimal places, and values from 10 to below 100 get one. Larger
-/// values and integers get none.
+/// Rounds and formats a value. Integers get no decimal places. Other values get two if they are below 10, one if they
+/// are below 100, and otherwise none.
 pub(super) fn format_rounded(value: f64) -> String {
     let decimals = match value.abs() {
         _ if value.fract() == 0.0 => 0,

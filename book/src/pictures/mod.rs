@@ -2,9 +2,8 @@
 //! from simulated runs with fixed seeds.
 //!
 //! A *lesson* is the README of a challenge. It presents a sequence of node implementations, called *steps*. The file
-//! `lesson.toml`, next to the README, defines the lesson's runs. A run consists of the step that the nodes execute, and
-//! a *scenario*. The scenario specifies the cluster, the client load, and a schedule of timed commands such as faults.
-//! For example:
+//! `lesson.toml`, next to the README, defines the lesson's runs. A run tests one step in a *scenario*, which specifies
+//! the cluster, the client load, and a schedule of timed commands such as faults. For example:
 //!
 //! ```toml
 //! [[run]]
@@ -28,7 +27,8 @@
 //! # Strings that the replay must print, in this order. For example, list the responses that the README quotes.
 //! prints = ["heal"]
 //! # The network model. The default, "maelstrom", is the model that the official tests use. Choose "independent" if a
-//! # command drops or holds back a single message. The README must then contain the words "delivered independently".
+//! # command drops or delays a single message. The README must then tell its readers that messages are
+//! # "delivered independently", in exactly those words.
 //! network = "maelstrom"
 //!
 //! # A variant runs another step in the same scenario. Adding `STEP=tree` to the `make` command selects this variant. A
@@ -40,15 +40,18 @@
 //! [run.picture]
 //! file = "flood.svg"
 //! title = "A value stays on its side of a partition"
-//! # The picture follows one value: the first value that a client sends to `node`, at or after second `from`.
+//! # The picture follows one value through the cluster. Here, it is the first value that a client sends to n1 once 6
+//! # seconds have passed.
 //! follow = { node = "n1", from = 6 }
+//! # The nodes to draw, from top to bottom.
 //! lanes = ["n0", "n1", "n2"]
 //! # The picture ends this many milliseconds after the client's request.
 //! until-ms = 400
 //! ```
 //!
-//! Instead of following one value, a picture can show all messages in a short interval. The interval starts at `from`
-//! seconds and lasts `until-ms` milliseconds. For such a picture, the client requests are usually part of the schedule:
+//! Instead of following one value, a picture can show all messages in a short interval. The key `from` gives the
+//! interval's start in seconds, and `until-ms` gives its length. For such a picture, the client requests are usually
+//! listed in `commands`:
 //!
 //! ```toml
 //! commands = '''
@@ -61,17 +64,19 @@
 //! lanes = ["n0", "lin-kv"]
 //! from = 5
 //! until-ms = 50
+//! # The label for each message type. `{/value}` stands for the message's `value` field.
 //! texts = [["write", "write {/value}"], ["write_ok", "done"]]
 //! ```
 //!
 //! A run can also replay an attack by the *adversary*, a nemesis that adapts its faults to what the nodes do. The
-//! attack makes the cluster overwrite a committed log entry. The picture takes its times and captions from the run:
+//! attack makes the cluster overwrite a committed log entry. The picture's time range and captions are generated
+//! automatically:
 //!
 //! ```toml
 //! rate = 0
 //! faults = ["adversary"]
-//! # `seed` and `shrunk` identify a minimized attack. If they are missing or no longer cause an overwrite, the lesson's
-//! # test searches for a new attack, prints new values for both keys, and fails.
+//! # `seed` selects an attack, and the token `shrunk` reduces it to a minimal one. If these keys are missing or no
+//! # longer cause an overwrite, the lesson's test searches for a new attack, prints the values to use, and fails.
 //! seed = 7
 //! shrunk = "0,a0.32.43.64"
 //!
@@ -80,9 +85,9 @@
 //! title = "A later leader overwrites a committed entry"
 //! ```
 //!
-//! Each `[[step]]` table names the step's README heading and the run that demonstrates the step. The browser version of
-//! the lesson replays that run when a reader selects the step. Building that version fails if the heading or the run
-//! does not exist:
+//! Each `[[step]]` table links a step to its README heading and to a run that demonstrates the step. The lesson's web
+//! page replays that run when a reader selects the step. The page fails to build if the heading or the run does not
+//! exist:
 //!
 //! ```toml
 //! [[step]]
@@ -106,16 +111,16 @@
 //! | `json` | Handwritten messages that must be valid JSON. |
 //!
 //! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if any
-//! generated content is out of date, or if a *claim* is false. A claim is a verdict or an output that `lesson.toml`
-//! expects. The test also requires a claim for each `make lesson-NAME` command in the README.
+//! generated content is out of date, or if a *claim* is false. A claim is an expected verdict or expected output in
+//! `lesson.toml`. The test also fails if the README shows a `make lesson-NAME` command that no claim covers.
 //!
 //! Module `spec` parses `lesson.toml`, and module `lesson` checks its claims. Modules `metrics`, `blocks` and `items`
 //! fill in the README, and module `replay` prints a run. Module `state` parses the states that nodes report, module
 //! `overwrite` finds an overwritten entry in those states, and module `attack` searches for a run with such an entry.
 //!
-//! The other modules draw pictures: the path of a value (`scene` and `draw`), messages (`exchange`), node states
-//! (`logs`), jobs on workers (`slots`), and one request with its reply (`lines`). Modules `canvas` and `fault` contain
-//! the shared drawing code.
+//! The other modules draw pictures. These show the path of a value (`scene` and `draw`), messages (`exchange`), node
+//! states (`logs`), jobs on workers (`slots`), or one request and its reply (`lines`). Modules `canvas` and `fault`
+//! contain the shared drawing code.
 
 mod attack;
 mod blocks;

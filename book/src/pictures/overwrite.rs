@@ -1,5 +1,5 @@
 //! Finds and draws the scenario from Figure 8 of the Raft paper: a log entry is committed and later overwritten. The
-//! search uses the states that the nodes reported during a run.
+//! scenario is detected in the states that the nodes reported during a run.
 
 use eddy_bench::history::{Kind, Operation};
 use eddy_bench::simulation::Run;
@@ -17,8 +17,8 @@ pub(super) struct OverwritePicture {
     title: String,
 }
 
-/// The loss of an acknowledged write. A node commits the write's log entry, and later replaces that entry with the
-/// entry of a different write.
+/// The loss of an acknowledged write. A node commits the log entry for one write, and later replaces it with the entry
+/// for another write.
 pub(super) struct Overwrite {
     /// The log index of the overwritten entry.
     index: usize,

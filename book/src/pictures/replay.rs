@@ -1,7 +1,8 @@
 //! Replays one of a lesson's simulated runs, and formats a report for the terminal.
 //!
-//! A lesson defines its runs in `lesson.toml`. A run consists of a step and a scenario. A *step* is one of the lesson's
-//! node implementations. A *scenario* specifies the cluster, the load, and a *schedule* of timed commands.
+//! A lesson defines its runs in `lesson.toml`. Each definition (a `LessonRun`) consists of a step and a scenario. A
+//! *step* is one of the lesson's node implementations. A *scenario* specifies the cluster, the load, and a *schedule*
+//! of timed commands. Simulating a `LessonRun` produces a `Run`, which holds the results.
 
 use std::fmt;
 use std::path::Path;
@@ -44,8 +45,8 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
     Ok(lines.join("\n"))
 }
 
-/// Looks up the run called `name` in the lesson in `folder`, simulates it, and returns its report. If `step` is given,
-/// it overrides the step that the run specifies.
+/// Simulates the run called `name`, and returns its report. `folder` is the lesson's directory. If `step` is given, it
+/// overrides the step that the run specifies.
 ///
 /// # Errors
 ///
@@ -53,8 +54,8 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
 pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, String> {
     let spec = Spec::read(folder)?;
     let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
-    // If no run has this name, the name may be an alias of a step. In that case, use the run that is named after that
-    // step.
+    // Runs are often named after steps, and a step can have aliases. If no run is called `name`, treat `name` as an
+    // alias, and look for a run that has the step's real name.
     let lesson_run = spec.find_run(name).or_else(|lookup_error| {
         let aliased_step = catalog::challenge(&challenge)?.take_step(Some(name));
         aliased_step
@@ -68,11 +69,11 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
 
 /// The text that a replay prints.
 pub(super) struct Report {
-    /// The scenario, the scheduled commands and their responses, and the metrics. If a committed Raft entry was
-    /// overwritten, the nodes' logs follow.
+    /// The scenario, the scheduled commands and their responses, and the metrics. If a node overwrote a committed Raft
+    /// entry, this text also shows the nodes' logs.
     details: String,
-    /// The verdict and its explanation. If the run has an *adversary* (a nemesis that adapts to the cluster), the
-    /// adversary's moves come first.
+    /// The verdict and its explanation. If the run has an *adversary* (a nemesis that adapts to the cluster), this text
+    /// starts with a list of the adversary's actions, called *moves*.
     pub conclusion: String,
 }
 
@@ -202,7 +203,7 @@ fn find_response(table: &MessageTable, seconds: f64, node: &str, body: &Json) ->
     Some(Json::Object(response).to_string())
 }
 
-/// Returns a titled section with the adversary's moves and a trailing blank line, or no lines if there were no moves.
+/// Returns a title, the adversary's moves and a blank line. The result is empty if there were no moves.
 fn adversary_section(run: &Run) -> Vec<String> {
     let mut lines: Vec<String> = adversary_moves(run.history())
         .iter()

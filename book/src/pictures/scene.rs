@@ -64,7 +64,8 @@ impl Scene {
         let table = run.message_table();
         let (time_zero_us, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
         let values = std::slice::from_ref(&value);
-        // Infer which message fields carry values. Those fields reveal when each node received the traced value.
+        // Infer which message fields carry the values that clients sent. Those fields reveal how the traced value
+        // spread from node to node.
         let fields = ValueFields::learn(run.history(), &table, value_kind, values);
         let fields = fields.ok_or("a message is too long to be searched for the value")?;
         let spread = fields.spread(&value);
@@ -81,6 +82,7 @@ impl Scene {
         // Maps each node's index in `table.endpoints` to the index of its lane.
         let mut lane_indexes = BTreeMap::new();
         for (index, text) in picture.lanes.iter().enumerate() {
+            // `text` is a node's name, optionally followed by a note, as in `n0 the hub`.
             let (name, note) = text.split_once(' ').unwrap_or((text, ""));
             let endpoint = table
                 .endpoints
@@ -108,8 +110,8 @@ impl Scene {
         lane_indexes: &BTreeMap<usize, usize>,
         time_zero_us: i64,
     ) {
-        // Collect the sender, receiver and ID of each message that carries the value, in order to recognize the replies
-        // to these messages.
+        // Collect the sender, receiver and ID of each message that carries the value. The loop below uses them to
+        // recognize replies.
         let messages_with_value = rows_with_value.iter().map(|&row| {
             let row = &table.rows[row];
             (row.src, row.dest, MessageIds::parse(table, row).msg_id)
@@ -175,8 +177,8 @@ fn find_traced_value(
         .ok_or_else(|| format!("no client sends {} a value", selector.node))
 }
 
-/// Interprets an operation's value as either a key-value pair or a set element. Returns its kind and its text. Returns
-/// `None` if the key, value or element is neither a number nor a string.
+/// Classifies `value` as a key-value entry if it is a pair, and as a set element otherwise. Returns that kind, and
+/// `value` as text. Returns `None` if the element, or either half of the pair, is not a number or string.
 fn classify_value(value: &Value) -> Option<(ValueKind, String)> {
     match value.as_seq() {
         Some([key, value]) => Some((ValueKind::Entries, entry(key, value)?)),

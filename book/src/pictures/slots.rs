@@ -10,13 +10,15 @@ use super::canvas::{Canvas, LANES, LEFT, RIGHT};
 
 /// The total height of a node's slots, in pixels.
 const SLOTS_HEIGHT: f64 = 34.0;
-/// The total height of a node's waiting jobs, in pixels.
+/// The height of the area that shows a node's waiting jobs, in pixels.
 const WAITING_HEIGHT: f64 = 36.0;
 /// The maximum spacing between the lines for waiting jobs, in pixels.
 const MAX_LINE_SPACING: f64 = 5.0;
-/// A job counts as waiting only if it starts more than this many microseconds after its arrival. A shorter delay is
-/// attributed to network latency.
+/// A job counts as waiting only if it starts more than this many microseconds after the client sent it. A shorter delay
+/// is attributed to network latency.
 const MAX_TRANSIT_US: i64 = 5_000;
+
+// These CSS classes are named after their uses in other pictures. This picture reuses their styles.
 
 /// The CSS class of the row for a slot.
 const SLOT_CLASS: &str = "card";
@@ -70,6 +72,7 @@ impl Slots {
             let capacity =
                 capacity.ok_or_else(|| format!("the lesson gives {node} no capacity"))?;
             let jobs = self.jobs(run, node, *capacity);
+            // `across` returns the lane's y coordinate.
             let y = LANES.across(lane) - 30.0;
             canvas.svg.text("name", (16.0, y + 24.0), node);
             draw_slots(&mut canvas, y, capacity.slots, &jobs);
@@ -113,7 +116,7 @@ fn capacities(run: &Run) -> BTreeMap<String, Capacity> {
     capacities
 }
 
-/// Draws each job in the slot that became free earliest.
+/// Draws a node's slots and the jobs that ran in them. Each job goes into the slot that became free earliest.
 fn draw_slots(canvas: &mut Canvas, y: f64, slot_count: usize, jobs: &[Job]) {
     let slot_height = SLOTS_HEIGHT / slot_count as f64;
     let top = |slot: usize| y + slot_height * slot as f64;

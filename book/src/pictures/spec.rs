@@ -32,7 +32,7 @@ pub(super) struct Spec {
     _steps: IgnoredAny,
 }
 
-/// One run of a lesson. If a field is omitted, module `catalog` supplies the step's default value.
+/// One run of a lesson. If a setting is omitted, the run uses the step's default from module `catalog`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct LessonRun {
@@ -44,8 +44,8 @@ pub(super) struct LessonRun {
     /// A later step that is expected to pass in the same scenario.
     fixed_by: Option<String>,
     pub seed: Option<u64>,
-    /// A token that selects which operations and faults to keep. The token comes from the shrinker, a tool that
-    /// minimizes failing runs.
+    /// A token that describes a shrunk (minimized) version of a failing run. It lists the operations and faults to
+    /// keep.
     pub shrunk: Option<String>,
     pub nodes: Option<usize>,
     pub rate: Option<f64>,
@@ -56,7 +56,8 @@ pub(super) struct LessonRun {
     /// The workload's options, by name.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// Commands to execute at given times, one per line. The format is that of a [schedule](eddy_bench::steering).
+    /// A [schedule](eddy_bench::steering) of commands, one per line. For example, a command can kill a node at a given
+    /// time.
     #[serde(default)]
     pub commands: String,
     /// The kinds of faults to inject at random times. `eddy test --nemesis` accepts the same names.
@@ -125,8 +126,8 @@ pub(super) struct PropagationPicture {
     pub until_ms: u32,
 }
 
-/// Selects the value that a picture traces. This is the first value that a client sends to `node` at or after the time
-/// `from`.
+/// Selects the value that a picture traces. The selected value is the first one that a client sends to `node` at or
+/// after the time `from`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ValueSelector {
@@ -196,8 +197,8 @@ impl LessonRun {
         run_simulation(&request.with_shrink_token(self.shrunk.as_deref())?)
     }
 
-    /// Builds the request to simulate this scenario with the implementation named `step`, and fills in all defaults.
-    /// The request ignores `self.shrunk`, so it includes all operations and faults.
+    /// Builds the simulation request for this scenario and the implementation named `step`. Fills in all defaults. The
+    /// request ignores `self.shrunk`, so it includes all operations and faults.
     pub fn resolved_request(&self, challenge: &str, step: &str) -> Result<ResolvedRequest, String> {
         let request = RunRequest {
             challenge: challenge.to_owned(),

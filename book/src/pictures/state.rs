@@ -28,8 +28,8 @@ pub(super) enum Entry {
 }
 
 impl State {
-    /// Returns the node's latest report at or before the time `at_us`, which is in microseconds since the history
-    /// began.
+    /// Returns the node's latest report at or before `at_us`. That time is in microseconds since the start of the run's
+    /// history.
     pub fn latest(run: &Run, node: &str, at_us: i64) -> Result<State, String> {
         let report = run
             .states()
@@ -67,8 +67,8 @@ impl State {
 }
 
 impl Entry {
-    /// Returns the entry's text, with all double quotes removed for readability. An entry contains quotes when it
-    /// includes a key that is formatted as a JSON string.
+    /// Returns the entry's text. For readability, removes all double quotes, such as those around a key in JSON
+    /// notation.
     pub fn text(&self) -> String {
         let (Self::Plain(text) | Self::WithTerm { entry: text, .. }) = self;
         text.replace('"', "")

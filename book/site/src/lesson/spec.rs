@@ -1,8 +1,8 @@
 //! Parses a lesson's `lesson.toml`, and renders the buttons that run its simulations.
 //!
-//! A *step* is one of the lesson's node implementations. A *scenario* defines a cluster, a load and faults, and any
-//! step can be simulated in it. `lesson.toml` calls a scenario a `[[run]]`, so the identifiers and error messages in
-//! this module also call it a *run*.
+//! A *step* is one of the lesson's node implementations. A *scenario* defines a cluster, a client load and faults. Any
+//! step can run in any scenario. In `lesson.toml`, and in this module's identifiers and error messages, a scenario is
+//! called a *run*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -45,14 +45,14 @@ struct Step {
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all(deserialize = "kebab-case", serialize = "camelCase"))]
 struct Run {
-    /// The scenario's name. If it is `None`, the scenario is named after `step`.
+    /// The scenario's name. It defaults to the value of `step`.
     #[serde(skip_serializing)]
     name: Option<String>,
     /// The step that runs by default.
     step: String,
     /// The expected verdict for the default step.
     expect: Option<String>,
-    /// A step that fixes the default step's failure, and is therefore expected to pass this scenario.
+    /// A step that is expected to pass this scenario, because it fixes the default step's bug.
     fixed_by: Option<String>,
     /// The expected verdicts for other steps in this scenario.
     #[serde(default, rename(deserialize = "variant"))]
@@ -77,8 +77,7 @@ struct Request {
     latency_ms: Option<u64>,
     seconds: Option<u64>,
     seed: Option<u64>,
-    /// A token that lists which operations and faults to keep. It comes from the shrinker, which minimizes failing
-    /// runs.
+    /// For a failing run that has been minimized, a string that encodes which operations and faults to keep.
     #[serde(skip_serializing_if = "Option::is_none")]
     shrunk: Option<String>,
     #[serde(rename(serialize = "concurrency"))]
@@ -91,12 +90,13 @@ struct Request {
     #[serde(default)]
     faults: Vec<String>,
     availability: Option<String>,
-    /// The network model: `maelstrom` or `independent`.
+    /// The network model. With `maelstrom`, a slow message delays later messages to the same node. With `independent`,
+    /// it does not.
     #[serde(default = "official_network")]
     network: String,
 }
 
-/// Returns the default network model, which the official Maelstrom tests use.
+/// Returns the network model of the official Maelstrom tests. This model is the default.
 fn official_network() -> String {
     "maelstrom".to_owned()
 }
@@ -193,9 +193,9 @@ impl LessonSpec {
         self.steps.len()
     }
 
-    /// Returns the data for the page's scripts, in the format of the `About` type in `lesson.js`.
+    /// Returns the data for the page's scripts. `lesson.js` describes the format as the type `About`.
     pub fn page_data(&self) -> Json {
-        // The scripts call a scenario's expected verdicts its "claim".
+        // The scripts read the expected verdicts of a scenario from the key "claim".
         let runs: BTreeMap<&str, Json> = self
             .runs
             .iter()

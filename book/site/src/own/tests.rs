@@ -1,4 +1,6 @@
-//! Tests the editor pages and their sample solutions. On an editor page, readers write their own node in JavaScript.
+//! Tests for the editor pages and their sample solutions. On an editor page, readers write their own node in
+//! JavaScript and run it in the book's simulator. An *official test* is the test that Gossip Glomers specifies for a
+//! challenge, such as 3a.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write as _};
@@ -27,7 +29,7 @@ fn official_test_is_converted_to_a_simulator_request() {
     let tests = official_tests(repository(), "broadcast").unwrap();
     let names: Vec<&str> = tests.iter().map(|test| &*test.name).collect();
     assert_eq!(names, ["3a", "3b", "3c", "3d", "3e"]);
-    // The field `question` holds the simulator request.
+    // The field `question` holds the request that the page sends to the simulator to start this test.
     let request = json!(tests[3].question);
     assert_eq!(
         request,
@@ -109,7 +111,7 @@ fn javascript_solutions_pass_the_official_tests() {
             let seconds = request["seconds"].as_u64().unwrap();
             request["seconds"] = seconds.min(MAX_OPERATIONS / rate).into();
             request["challenge"] = name.into();
-            // `own` selects the JavaScript nodes. `brief` omits the messages and node states from the response.
+            // `own` runs the reader's own JavaScript nodes. `brief` omits messages and node states from the response.
             (request["own"], request["brief"]) = (true.into(), true.into());
             let Some(response) = simulate(name, &request) else {
                 return;
@@ -143,13 +145,14 @@ fn run_with_javascript_nodes_is_deterministic() {
         json!({"challenge": "broadcast", "own": true, "seed": 5, "faults": ["partition", "kill"]});
     let runs = [(); 2].map(|()| simulate("broadcast", &request));
     if let [Some(a), Some(b)] = runs {
+        // `bodies` lists the bodies of all messages in the run.
         assert!(a["bodies"].as_array().unwrap().len() > 100);
         assert!(a == b, "the same request gives the same response");
     }
 }
 
 /// Writes a sample solution to `folder` as a standalone program. The editor page's Download button saves the same
-/// program. Returns its path, or `None` if Node.js or the npm packages are missing.
+/// program. Returns the program's path, or `None` if Node.js or the npm packages are missing.
 fn write_program(folder: &Path, name: &str) -> Option<PathBuf> {
     let program = solution_command(name, &["--program"])?
         .output()

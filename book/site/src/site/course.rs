@@ -18,8 +18,8 @@ enum Part {
     Official(&'static [&'static str]),
     /// A lesson on a Maelstrom workload that is not a Fly.io challenge.
     Maelstrom,
-    /// A companion to the preceding lesson. A companion has no number and no card of its own on the index page.
-    /// Instead, the card of the preceding lesson has a link to the companion.
+    /// Further reading for the preceding lesson. The index page gives a companion no number and no card of its own.
+    /// Instead, the preceding lesson's card links to it.
     Companion,
     /// A lesson on a workload that only Eddy, this project's test harness, provides.
     Eddy,
@@ -58,11 +58,12 @@ pub const LESSONS: [LessonEntry; 14] = [
 pub struct Card {
     pub entry: &'static LessonEntry,
     pub lesson: RenderedMarkdown,
-    /// The number of steps in the lesson, for the progress bar. Each step is one implementation of the node.
+    /// The number of steps in the lesson, for the progress bar. A lesson develops its solution in *steps*, each of
+    /// which is a complete program.
     pub step_count: usize,
 }
 
-/// The URLs of the other pages that the index links to.
+/// The URLs of lesson 0, the glossary and the top-level README.
 pub struct Links {
     pub basics: String,
     pub glossary: String,
