@@ -1,7 +1,8 @@
-//! Measures the time and memory that the checkers need for long histories, and how these costs grow with history size.
+//! Measures the time and memory that Eddy's checkers need for long histories. Also measures how these costs grow with
+//! history size.
 //!
-//! Each history is generated and checked in a separate process, so that its peak memory can be measured. All times are
-//! CPU times. A checker runs on one thread, so its CPU time is close to its running time on an idle machine.
+//! Each history is generated and checked in a separate process, so that peak memory can be measured per history. All
+//! times are CPU times. A checker runs on one thread, so its CPU time is close to its running time on an idle machine.
 //!
 //! The *slope* between two sizes is the growth exponent, log(time ratio) / log(size ratio). It is 1 for linear time,
 //! about 1.1 for *n* log *n*, and 2 for quadratic time.
@@ -23,9 +24,8 @@ use crate::metrics::{cpu_time, median};
 /// misses and other processes add to the measured times.
 const MAX_SLOPE: f64 = 1.5;
 
-/// The slope between two histories is checked only if both have at least this many operations. A shorter history may
-/// fit in the CPU caches. Checking it is then unusually fast, which inflates the slope from that history to the next
-/// longer one.
+/// `MAX_SLOPE` applies only to sizes of at least this many operations. A shorter history may fit in the CPU caches,
+/// which makes its check unusually fast. The slope from that size to the next would then be misleadingly steep.
 const MIN_SIZE_FOR_SLOPE: usize = 100_000;
 
 /// The limit on peak memory during a check, in MiB. The memory that holds the history counts toward this limit.
@@ -81,7 +81,7 @@ impl Job {
             .sum();
         let settings = Settings::with_unknown_nodes(&*workload);
         let history_bytes = proc_status_bytes("VmRSS")?;
-        // Reset the peak memory counter, so that it covers only the checkers' run.
+        // Writing 5 to `clear_refs` resets the peak memory counter (`VmHWM`), so the peak covers only the check.
         fs::write("/proc/self/clear_refs", "5").context("resetting the peak memory counter")?;
         let start = cpu_time();
         let results = check::check(&history, &*workload, &settings, None);

@@ -41,7 +41,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Makes a total of `CALLS_PER_ROUND` calls from `concurrency` tasks, and returns the CPU time that the calls took.
+/// Makes `CALLS_PER_ROUND` calls, divided among `concurrency` tasks. Returns the CPU time that the calls took.
 fn time_calls(concurrency: u64) -> anyhow::Result<Duration> {
     let runtime = Builder::new_current_thread()
         .enable_time()
@@ -92,7 +92,7 @@ impl Write for ChannelWriter {
 /// A node that serves `add` requests. If `calls_to_make` is set, the node also sends `add` requests to `n2`.
 #[derive(Default)]
 struct Adder {
-    /// The number of tasks that make calls, and the channel on which the node reports the CPU time of those calls.
+    /// The number of concurrent tasks that make calls, and a channel for reporting the CPU time of the calls.
     calls_to_make: RefCell<Option<(u64, oneshot::Sender<Duration>)>>,
 }
 

@@ -4,9 +4,9 @@
 //! in-memory history. A separate program, `judges` (in `benchmarks/judges`), generates the histories and runs all the
 //! checkers.
 //!
-//! Each history is generated and checked in a separate process. The checkers take turns, so that other load on the
-//! machine affects all of them equally. A checker times out after ten seconds. For transactional histories and for
-//! histories of a million operations, the timeout is one minute.
+//! Every measurement runs in its own process. The checkers take turns, so that other load on the machine affects all of
+//! them equally. A checker times out after ten seconds. For transactional histories and for histories of a million
+//! operations, the timeout is one minute.
 
 use std::io::Read;
 use std::process::{Command, Stdio};
@@ -20,7 +20,7 @@ use crate::program_path;
 /// A row of the results table: one kind of history, and the checkers to compare on it.
 struct Row {
     name: &'static str,
-    /// The arguments that tell the `judges` program which history to generate, except for the seed.
+    /// The arguments that tell the `judges` program which history to generate. Each run appends a seed to them.
     history_spec: &'static str,
     other_checkers: &'static [&'static str],
     /// Whether the history is valid. Every checker's verdict should agree with this.
@@ -118,8 +118,8 @@ const ROWS: [Row; 14] = [
     list_append_row("1,000,000 transactions", "lists 1000000"),
 ];
 
-/// Prints the median CPU time and peak memory of each checker. Each median covers `rounds` histories with different
-/// seeds.
+/// Prints the median CPU time and peak memory of each checker. Each checker runs `rounds` times per row, with a
+/// different seed each time.
 ///
 /// # Errors
 ///

@@ -13,7 +13,7 @@ use crate::program_path;
 
 const INIT: &str = r#"{"id":0,"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#;
 
-/// The number of times that the startup time is measured in each round of the benchmark.
+/// The number of startup measurements in each round of the benchmark.
 const STARTS_PER_ROUND: usize = 20;
 
 /// An echo node to benchmark, and its results so far.

@@ -1,4 +1,5 @@
-//! Measures how long `make test-broadcast` takes on a fresh clone, compared with just building the `broadcast` binary.
+//! Measures a user's *first run*, which is `make test-broadcast` on a fresh clone. The baseline is the time that it
+//! takes to build only the `broadcast` node.
 
 use std::path::Path;
 use std::process::Command;
@@ -22,7 +23,7 @@ const VARIABLES_TO_UNSET: [&str; 6] = [
     "MAELSTROM",
 ];
 
-/// Times the build command and the first-run command, each on a fresh clone of the latest commit. Repeats the
+/// Times `BUILD_NODE_COMMAND` and `FIRST_RUN_COMMAND`, each on a fresh clone of the latest commit. Repeats the
 /// measurement `rounds` times, and adds the results to `table`. The dependencies are already cached, so the times
 /// include no downloads.
 ///

@@ -65,7 +65,7 @@ struct Options {
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1, 10, 100, 1_000])]
     clients: Vec<usize>,
 
-    /// Programs to measure: `lin-kv` or `kafka` for `saturate`; `flaws` or `solutions` for `swarm` [default: all]
+    /// Programs for the `saturate` part (`lin-kv`, `kafka`) or the `swarm` part (`flaws`, `solutions`) [default: all]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     programs: Vec<String>,
 
@@ -73,11 +73,11 @@ struct Options {
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
 
-    /// Used by child processes: run the checker on this one history, and print the result
+    /// Internal option for a child process: run the checker on one history, and print the result
     #[arg(long, hide = true)]
     judge: Option<analyze::Job>,
 
-    /// Used by child processes: measure only this memory metric, and print the result
+    /// Internal option for a child process: measure one memory metric in isolation, and print the result
     #[arg(long, hide = true)]
     alone: Option<memory::IsolatedMetric>,
 }
@@ -93,13 +93,13 @@ enum Part {
     Processes,
     /// Eddy's speed with in-process Rust nodes, in virtual time
     Simulated,
-    /// msgs/op in real time, compared with msgs/op in simulation
+    /// Messages per operation in real time, compared with the same metric in simulation
     Parity,
     /// Memory usage
     Memory,
-    /// Eddy's checkers on histories of up to a million operations
+    /// Speed of Eddy's checkers on histories of up to a million operations
     Analyze,
-    /// Eddy's checkers, compared with other checkers
+    /// Speed of Eddy's checkers, compared with other checkers
     Check,
     /// lin-kv and kafka on real processes with 1 to 1,000 clients
     Saturate,
@@ -107,7 +107,7 @@ enum Part {
     Simulate,
     /// `eddy test --swarm` (randomized runs) on flawed and correct programs
     Swarm,
-    /// `make test-broadcast` on a fresh clone, compared with building only the node
+    /// Duration of `make test-broadcast` on a fresh clone, compared with the build time of the node alone
     FirstRun,
 }
 

@@ -1,5 +1,5 @@
-//! Measures the memory used per pending call. A call is an RPC, and it is pending until its reply arrives. Also
-//! compares a long simulation with a short one, to show whether peak memory grows with the length of a run.
+//! Measures the memory used per *pending call*, which is an RPC that is waiting for its reply. Also compares a long
+//! simulation with a short one, to show whether peak memory grows with the length of a run.
 
 use std::fs;
 use std::io;
@@ -26,20 +26,21 @@ const PENDING_CALLS: u32 = 200_000;
 /// The number of nodes in the simulations.
 const NODES: u64 = 25;
 
-/// The number of messages that the nodes send in total per millisecond of virtual time. In each millisecond, every node
-/// sends one message to every other node.
+/// The total number of messages per millisecond of virtual time. In each millisecond, every node sends one message to
+/// every other node.
 const MESSAGES_PER_MS: u64 = NODES * (NODES - 1);
 
 /// The approximate number of client operations in a simulation. Long and short runs use the same number, so that their
 /// histories have the same size.
 const OPERATIONS: f64 = 200.0;
 
-/// A metric that is measured in a separate process, so that other benchmarks do not affect it.
+/// A memory metric. Each metric is measured in its own process, so that other benchmarks do not affect the result.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum IsolatedMetric {
     /// Bytes per pending call.
     PendingCalls,
-    /// The peak memory in MiB of a simulation that runs until the nodes have sent a given number of messages.
+    /// The peak memory of a simulation, in MiB. The simulation runs until the nodes have sent a given number of
+    /// messages.
     LongSimulation,
 }
 
@@ -132,7 +133,7 @@ fn simulation_peak_mib(messages: u64) -> Result<f64> {
     // that the nodes still have time to send all the messages.
     let duration = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
     let rate = OPERATIONS / duration.as_secs_f64();
-    // In each `interval`, a `Chatter` node sends one message to each of its receivers.
+    // Once per `interval`, a `Chatter` node sends messages to other nodes. `receivers` is the number of those nodes.
     let run = Simulation::new(1)
         .nodes(NODES as usize, |_: &Context| Chatter {
             interval: Duration::from_millis(1),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The target for a metric.
+/// The target for a metric. It applies to the median of the metric's samples.
 #[derive(Clone, Copy)]
 pub enum Target {
     /// No target.

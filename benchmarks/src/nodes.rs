@@ -28,8 +28,8 @@ pub fn build_go(file: &str) -> Result<PathBuf> {
     Ok(node)
 }
 
-/// Returns the path of the actual Python interpreter. The `python3` on the `PATH` may be a wrapper script, and starting
-/// such a script can take longer than a whole simulated test.
+/// Returns the path of the Python interpreter's binary. The `python3` on the `PATH` may be only a wrapper script, which
+/// can take longer to start than a simulated test takes to run.
 pub fn find_python() -> Result<PathBuf> {
     let path = run_command(
         Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]),
@@ -38,8 +38,8 @@ pub fn find_python() -> Result<PathBuf> {
     Ok(String::from_utf8(path)?.into())
 }
 
-/// Builds the version of `solution` from the given commit, and returns the path of the program. Returns `None` if Git
-/// is not installed or the commit is unavailable, for example in a source archive or a shallow clone.
+/// Builds `solution` as it was at `commit`, and returns the path of the program. Returns `None` if Git is not installed
+/// or the commit is unavailable, for example in a source archive or a shallow clone.
 pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> {
     let git = || {
         let mut git = Command::new("git");

@@ -21,13 +21,14 @@ const TIME_LIMIT: Duration = Duration::from_secs(5);
 /// The number of nodes in the flooding benchmark, where every node forwards each broadcast value to all other nodes.
 const FLOOD_NODES: usize = 25;
 
-/// A rate above the capacity of any node, in operations per second.
+/// A request rate that no node can keep up with, in operations per second.
 const SATURATING_RATE: f64 = 1e6;
 
 /// The maximum number of events (message sends and receives) that a run keeps in memory.
 const MAX_RECORDED_EVENTS: usize = 1_000_000;
 
-/// The baseline, in operations per second. Maelstrom reaches this throughput with five echo nodes on two cores.
+/// Maelstrom's throughput with five echo nodes on two cores, in operations per second. Eddy's target is a multiple of
+/// it.
 const MAELSTROM_ECHO_RATE: f64 = 1900.0;
 
 /// Measures throughput and overhead `rounds` times, and adds the results to the table.
@@ -138,7 +139,7 @@ fn run_at_saturation(
 /// message and lasts at most `TIME_LIMIT`. Later messages do not count, because by then the nodes are only draining
 /// their backlog.
 fn messages_per_second(outcome: &Outcome) -> Result<f64> {
-    // The endpoints with an index below `FLOOD_NODES` are the nodes.
+    // Nodes and clients are numbered together, and the nodes have the indexes below `FLOOD_NODES`.
     let is_between_nodes =
         |event: &&Event| event.message.src.index().max(event.message.dest.index()) < FLOOD_NODES;
     let mut events = outcome.journal.events().iter().filter(is_between_nodes);

@@ -18,7 +18,7 @@ use rand::RngExt;
 use crate::metrics::{cpu_time, median};
 use crate::program_path;
 
-/// The time limit of a run.
+/// How long the clients send requests in each run.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 
 /// A request rate that no node can sustain, in operations per second.
@@ -89,9 +89,9 @@ struct Metrics {
     harness_cores: f64,
     /// The average number of cores used by all other programs on this machine.
     other_cores: f64,
-    /// The fraction of the time that the busiest disk spent serving requests, including those of other programs.
+    /// The fraction of time during which the busiest disk was doing I/O. This includes I/O for other programs.
     disk_utilization: f64,
-    /// The busiest disk's number of syncs (flushes of the write cache), divided by the number of successful operations.
+    /// The number of syncs (write-cache flushes) on the busiest disk, per successful operation.
     syncs_per_operation: f64,
 }
 
@@ -185,7 +185,8 @@ fn children_cpu_time() -> Result<Duration> {
 fn total_cpu_time() -> Result<Duration> {
     let stat = fs::read_to_string("/proc/stat").context("/proc/stat")?;
     let line = stat.lines().next().context("/proc/stat is empty")?;
-    // The fields after the label are user, nice, system, idle, iowait, irq and softirq.
+    // The fields after the label are user, nice, system, idle, iowait, irq and softirq. All except idle and iowait
+    // count as busy time.
     let is_busy_time = |field: &(usize, &str)| matches!(field.0, 1..=3 | 6 | 7);
     let fields = line.split_whitespace().enumerate().filter(is_busy_time);
     sum_ticks(fields.map(|(_, field)| field))
@@ -235,7 +236,7 @@ fn busiest_disk_delta(before: &[DiskCounters], after: &[DiskCounters]) -> DiskCo
     deltas.max_by_key(|disk| disk.busy_ms).unwrap_or_default()
 }
 
-/// A workload wrapper that runs the main phase and skips the final reads. The wrapper accepts any number of clients.
+/// Wraps a workload so that it skips its final reads and works with any number of clients.
 struct MainPhaseOnly(AnyWorkload);
 
 impl Workload for MainPhaseOnly {

@@ -1,5 +1,5 @@
-//! Compares simulated runs (`eddy test --simulate`) with real-time runs. Go and Python nodes run the same tests in both
-//! modes.
+//! Compares simulated runs (`eddy test --simulate`) with real-time runs. The benchmark tests the same Go and Python
+//! nodes in both modes.
 
 use std::path::Path;
 use std::process::Command;
@@ -22,7 +22,7 @@ const CHALLENGE_3D: &str = "-w broadcast --node-count 25 --time-limit 20 --rate 
 const RAFT_OPTIONS: &str =
     "-w lin-kv --node-count 5 --concurrency 2n --time-limit 20 --rate 30 --nemesis partition";
 
-/// The number of times that a simulation is repeated to check that it is deterministic.
+/// How many times a simulated run is replayed to check that it is deterministic.
 const REPLAYS: usize = 20;
 
 /// A test of one node program.
@@ -123,7 +123,7 @@ fn compare_speed(
     rounds: u32,
     min_speedup: f64,
 ) -> Result<(Run, Run)> {
-    // Run only once in real time, because the time limit determines how long such a run takes.
+    // One real-time run is enough, because such a run always lasts about as long as its `--time-limit`.
     let real_time = test.run("--seed 1")?;
     let mut runs = (0..rounds)
         .map(|_| test.run("--simulate --seed 1"))

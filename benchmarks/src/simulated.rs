@@ -19,13 +19,14 @@ use crate::metrics::{Table, Target, cpu_time, median, per_second};
 /// The cluster sizes at which the cost per message is measured.
 const CLUSTER_SIZES: [usize; 4] = [25, 400, 1000, 4000];
 
-/// The total number of messages in each run that measures the cost per message. It is the same for all cluster sizes.
+/// The cost per message is averaged over this many messages. The number is the same for all cluster sizes.
 const MESSAGES_PER_RUN: u32 = 600_000;
 
 /// The maximum acceptable cost per message, as a multiple of the cost per message in the smallest cluster.
 const MAX_COST_RATIO: f64 = 1.3;
 
-/// Measures the speed of in-process simulation, and adds the results to the table.
+/// Measures the speed of in-process simulation, and adds the results to the table. Each measurement is taken `rounds`
+/// times.
 ///
 /// # Errors
 ///
@@ -36,7 +37,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         .rate(100.0)
         .time_limit(secs(10))
         .topology(Topology::Total);
-    // The load of Fly.io's challenge 3d.
+    // The official load of challenge 3d (efficient broadcast) in Fly.io's Gossip Glomers series.
     let official_load = Load::of(workload::Broadcast)
         .rate(100.0)
         .time_limit(secs(30));
@@ -104,7 +105,7 @@ fn cost_per_message_us(seed: u32, size: usize) -> Result<f64> {
         bail!("the simulation failed: {failure:#}");
     }
     let start = start.get().context("the simulation ended too early")?;
-    // The CPU time excludes the warmup, so exclude the same fraction of the messages.
+    // The CPU time excludes the warmup, so the message count must exclude it too. Assume a constant message rate.
     let measured_fraction = (run.virtual_time() - warmup).div_duration_f64(run.virtual_time());
     let messages = run.journal().all().sent as f64 * measured_fraction;
     Ok((end - start).as_secs_f64() * 1e6 / messages)

@@ -1,6 +1,6 @@
-//! Checks one history with one checker, and prints the verdict, the CPU time in seconds and the peak memory in MiB. The
-//! benchmark command `bench check` runs this program once for each checker, to compare Eddy's checker with the
-//! third-party crates `porcupine-rs`, `todc-utils` and `adya`.
+//! This program, `judges`, checks one history with one checker. It prints the verdict, the CPU time in seconds and the
+//! peak memory in MiB. The benchmark command `bench check` runs this program once per checker, to compare Eddy's
+//! checker with the third-party crates `porcupine-rs`, `todc-utils` and `adya`. The module `peers` wraps those crates.
 //!
 //! ```text
 //! judges eddy|porcupine-rs|todc registers OPERATIONS CLIENTS KEYS VALUES UNANSWERED STALE SEED
@@ -43,12 +43,13 @@ fn main() -> Result<()> {
     if let ("eddy", "file", [path, model]) = (&**checker, &**form, parameters) {
         return run_and_report(eddy::model_file_checker(path, model));
     }
-    // The `write` form is an exception: its first two arguments are the word `write` and a path.
+    // The `write` form has no checker argument. Instead, `checker` holds the word `write`, and `form` holds the path.
     if let ("write", path, [form, parameters @ ..]) = (&**checker, &**form, parameters) {
         let history = match (&**form, &parse_numbers(parameters)?[..]) {
             ("lists", &[transactions, seed]) => {
                 eddy::list_append_history(transactions, seed as u64)
             }
+            // `numbers[6]` is the seed.
             ("registers", numbers) => eddy::register_history(
                 &HistoryParams::from_arguments(numbers)?.generate_calls(numbers[6] as u64),
             ),

@@ -1,5 +1,6 @@
-//! Runs the third-party checkers in the comparison: porcupine-rs and todc-utils for registers, and adya for
-//! transactions. Each check returns whether the history is valid, or `None` if the verdict is unknown.
+//! Runs the third-party checkers that the benchmark compares with Eddy's checker: porcupine-rs and todc-utils for
+//! registers, and adya for transactions. Each check returns `Some(true)` for a valid history, `Some(false)` for an
+//! invalid history, and `None` if the verdict is unknown.
 
 use std::time::Duration;
 
@@ -14,8 +15,8 @@ use crate::transactions::{MicroOp, for_each_entry};
 
 /// The register model for both linearizability checkers.
 ///
-/// A call without a response might not have taken effect. The model needs no special rule for that possibility, because
-/// a checker can instead linearize the call last, where no other call observes its effect.
+/// A call without a response might not have taken effect. The model needs no special rule for this case. A checker can
+/// linearize such a call last, where no other call observes its effect.
 #[derive(Clone, Debug)]
 struct Register;
 

@@ -63,7 +63,8 @@ struct Client {
 }
 
 impl HistoryParams {
-    /// Parses the numbers from the command line. The last number is the seed, which is ignored here.
+    /// Parses the numbers from the command line. The last number is the seed, which the caller passes separately to
+    /// `generate_calls`.
     pub fn from_arguments(numbers: &[usize]) -> Result<HistoryParams> {
         let &[
             operations,
@@ -87,7 +88,7 @@ impl HistoryParams {
         })
     }
 
-    /// Generates the calls in invocation order. A compare-and-set is omitted if its response reports a failure.
+    /// Generates the calls in invocation order. Failed compare-and-set calls are omitted.
     pub fn generate_calls(&self, seed: u64) -> Vec<Call> {
         let mut rng = Rng::new(seed);
         let mut calls: Vec<Call> = Vec::with_capacity(self.operations);
@@ -187,12 +188,12 @@ impl HistoryParams {
 /// Returns the most recent value that would be stale for `read`, or `None` if there is none. `failed[i]` says whether
 /// `calls[i]` failed.
 ///
-/// A value is stale if it was certainly overwritten by a write of another value. That write must begin after all writes
+/// A value is stale if a write of another value has certainly overwritten it. The overwrite must begin after all writes
 /// of the stale value have returned, and must return before `read` begins.
 fn stale_value(calls: &[Call], failed: &[bool], read: Call) -> Option<u32> {
     let mut last_return_by_value: BTreeMap<u32, usize> = BTreeMap::new();
-    // Among the writes that returned before the read began, track the latest write, and the latest write of any other
-    // value. Each is stored as (invocation time, value).
+    // Consider only the writes that returned before the read began. `latest_writes[0]` is the one that was invoked
+    // last. `latest_writes[1]` is the latest one with a different value. Each is stored as (invocation time, value).
     let mut latest_writes: [Option<(usize, u32)>; 2] = [None; 2];
     for (index, call) in calls.iter().enumerate() {
         let Some(value) = call.op.written_value().filter(|_| call.key == read.key) else {

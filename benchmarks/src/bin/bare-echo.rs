@@ -1,7 +1,8 @@
-//! A minimal echo node that uses `serde_json` directly instead of a node library. It does as little work as possible,
-//! so its throughput is roughly an upper bound for any such library.
+//! A minimal echo node that uses `serde_json` directly instead of a node library. This node does as little work as
+//! possible, so its throughput is roughly the best that any library could achieve.
 //!
-//! It answers only `init` and `echo`, and does not validate its input. It has no error replies, tasks, timers or RPCs.
+//! The node answers only `init` and `echo`, and does not validate its input. It has no error replies, tasks, timers or
+//! RPCs.
 
 use std::io::{self, BufRead, BufWriter, Write};
 

@@ -1,4 +1,4 @@
-//! Simulated counter and ID services, from which the checker benchmark generates histories.
+//! Two simulated services: a counter and an ID generator. The checker benchmark uses them to generate histories.
 
 use eddy::edn::Value;
 use eddy::history::Kind;
@@ -52,9 +52,9 @@ impl Service for IdGenerator {
 
     fn apply(&mut self, _: usize, _: &Request, _: &mut Rng) -> (Kind, Value) {
         self.0 += 1;
-        // Scramble the IDs to imitate a real cluster, whose nodes issue IDs in no common order. Multiplying by an odd
-        // number creates no duplicates. The shift makes the ID fit in an `i64`, and creates no duplicates among the
-        // first 10^18 IDs.
+        // Scramble the IDs, because a real cluster does not issue IDs in ascending order. Multiplying by an odd number
+        // creates no duplicates. The shift makes the ID fit in an `i64`. Even after the shift, the first 10^18 IDs are
+        // distinct.
         let id = self.0.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 1;
         (Kind::Ok, id.into())
     }

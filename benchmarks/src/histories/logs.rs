@@ -12,20 +12,21 @@ use super::{CLIENTS, Request, Service};
 /// The maximum number of messages per key in one poll.
 const POLL_LIMIT: usize = 100;
 
-/// The number of existing messages that a client reads from a newly assigned key. The client skips all older messages.
+/// When a client is assigned a new key, it starts reading this many messages before the end of the key's log.
 const BACKLOG: usize = 4;
 
 /// The logs of all keys, and each client's position in them.
 pub struct Logs {
     pool: KeyPool,
-    /// The log of each key, indexed by offset. Clients send the numbers 1, 2, 3, and so on as messages to each key.
+    /// The log of each key, indexed by offset. A key's messages are the numbers 1, 2, 3, and so on.
     logs: BTreeMap<u64, Vec<u64>>,
     /// For each client, the next offset to poll for every assigned key.
     positions: Vec<BTreeMap<u64, usize>>,
     final_phase: FinalPhase,
 }
 
-/// The next action of the final phase. In that phase, client 0 reads all logs from the beginning.
+/// The state of the final phase, in which client 0 reads all logs from the beginning. Each variant says what the client
+/// does next.
 enum FinalPhase {
     Assign,
     Poll,
@@ -46,8 +47,8 @@ impl Logs {
 
     fn assign(&mut self, client: usize, keys: &[Value]) {
         let positions = &mut self.positions[client];
-        // In the final phase, start every key at offset 0. `final_request` has already set the phase to `Poll` by the
-        // time its `assign` request gets here.
+        // In the final phase, start every key at offset 0. The state is already `Poll` here, because `final_request`
+        // advances the state when it creates the `assign` request.
         if let FinalPhase::Poll = self.final_phase {
             *positions = self.logs.keys().map(|&key| (key, 0)).collect();
             return;

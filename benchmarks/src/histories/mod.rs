@@ -35,14 +35,14 @@ pub struct HistoryKind {
     /// The verdict that the checker should return.
     pub verdict: Verdict,
     workload: fn() -> AnyWorkload,
-    /// Creates the service for a history with the given number of operations.
+    /// Creates the service. The argument is the number of operations in the history.
     service: fn(usize) -> Box<dyn Service>,
 }
 
 /// Every kind of history.
 ///
-/// Some services take a number that controls stale reads. For example, `Lists::new(100)` makes one in 100 reads stale,
-/// and `Lists::new(0)` makes none stale.
+/// `Lists::new` and `registers::Registers::new` take a number that sets how often reads are stale. For example, 100
+/// means that one in 100 reads is stale. Zero means that there are no stale reads.
 pub const HISTORY_KINDS: [HistoryKind; 10] = [
     HistoryKind {
         name: "broadcast",

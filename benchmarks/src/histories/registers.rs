@@ -1,4 +1,4 @@
-//! Simulated registers. Each register has a key. After a fixed number of operations, the clients move on to a new key.
+//! Simulates a store of registers, one per key. After a fixed number of operations, the clients move on to a new key.
 
 use std::collections::BTreeMap;
 

@@ -16,8 +16,8 @@ pub struct CorrectSet {
 }
 
 impl CorrectSet {
-    /// Creates an empty set. `add_function` is the name that the history uses for adding an element. `operation_count`
-    /// is the number of operations in the history, which will include about five evenly spaced reads.
+    /// Creates an empty set. `add_function` is the name of the add operation in the history. The history will have
+    /// `operation_count` operations, including about five evenly spaced reads.
     pub fn new(add_function: &'static str, operation_count: usize) -> CorrectSet {
         CorrectSet {
             add_function,

@@ -8,8 +8,8 @@ use eddy::history::Kind;
 use super::pool::{KeyPool, Rng};
 use super::{Request, Service};
 
-/// Generates a transaction of 1 to 4 micro-operations. `write_function` is the function name to use for writes, such as
-/// `append`.
+/// Generates a transaction of 1 to 4 micro-operations. `write_function` is the name of the write micro-operation, such
+/// as `append`.
 fn generate_txn(pool: &mut KeyPool, write_function: &str, rng: &mut Rng) -> Request {
     let micro_ops = (0..=rng.below(4)).map(|_| {
         let (f, key, value) = if rng.one_in(2) {
@@ -23,13 +23,13 @@ fn generate_txn(pool: &mut KeyPool, write_function: &str, rng: &mut Rng) -> Requ
     Request::new("txn", Value::Vector(micro_ops.collect()))
 }
 
-/// Executes the micro-operations of a transaction in order. `apply_op` executes one micro-operation and returns its
-/// result. Its arguments are the key and the value to write, which is `nil` for a read.
+/// Executes the micro-operations of a transaction in order. `apply_op(key, value)` executes one micro-operation and
+/// returns the result. `value` is the value to write, or `nil` for a read.
 fn execute_txn(request: &Request, mut apply_op: impl FnMut(u64, &Value) -> Value) -> (Kind, Value) {
     let micro_ops = request.argument.as_seq().unwrap_or_default().iter();
     let micro_ops = micro_ops.map(|micro_op| {
         let Some([f, key, value]) = micro_op.as_seq() else {
-            unreachable!("a step has a function, a key and a value");
+            unreachable!("a micro-operation has a function, a key and a value");
         };
         let value = apply_op(key.as_int().unwrap_or_default() as u64, value);
         Value::Vector([f.clone(), key.clone(), value].into())

@@ -1,8 +1,7 @@
 //! Checks that `eddy test NAME --swarm` finds known flaws, and that it accepts correct programs.
 //!
-//! A *swarm* is a series of short runs that searches for bugs. Each run generates its cluster and its faults from a
-//! seed. A *flaw* is a known bug in a program. To *shrink* a failed run is to reduce it to a smaller run that still
-//! fails.
+//! A *swarm* searches for bugs with a series of short runs. Each run generates its cluster and its faults from a seed.
+//! A *flaw* is a known bug in a program. To *shrink* a failed run is to reduce it to a smaller run that still fails.
 
 mod search;
 
@@ -61,12 +60,12 @@ const SOLUTIONS: [(&str, &str); 13] = [
 struct FoundFlaw<'a> {
     node: &'a ProgramUnderTest,
     seed: u64,
-    /// The duration of the search.
+    /// How long the swarm took to find the flaw.
     seconds: f64,
 }
 
-/// Tests the named programs, or all programs if `names` is empty, and adds the results to the table. Each correct
-/// program is tested with `seed_count` seeds.
+/// Tests the programs that `names` selects, and adds the results to the table. Each name identifies a flaw or a correct
+/// program. An empty list selects everything. Each correct program is tested with `seed_count` seeds.
 ///
 /// # Errors
 ///
@@ -182,7 +181,8 @@ fn find_flaws<'a>(
 }
 
 /// Shrinks the failed run of each flaw, and adds a row for it. Then adds two rows for the worst cases: the longest time
-/// to shrink a run, and the most operations left in a shrunk run. Only these two rows have targets.
+/// to shrink a run, and the most operations left in a shrunk run. Only these two rows have a `Target`, a limit that the
+/// result should meet.
 fn shrink_raft_failures(table: &mut Table, found_flaws: &[FoundFlaw<'_>]) -> Result<()> {
     if found_flaws.is_empty() {
         return Ok(());

@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use crate::program_path;
 
-/// The code with which Eddy exits if the program under test fails.
+/// Eddy's exit code if the program under test fails.
 const NOT_SOLVED_EXIT_CODE: i32 = 1;
 
 /// A program under test.
@@ -57,7 +57,7 @@ pub struct Failure {
 pub struct ShrinkResult {
     /// The time that the shrinking took.
     pub seconds: f64,
-    /// The number of operations in the smallest failing run. If no smaller run fails, the original run is the smallest.
+    /// The number of operations in the smallest failing run, which may be the original run.
     pub operations: u64,
 }
 
@@ -123,8 +123,8 @@ impl ProgramUnderTest {
 }
 
 impl SearchResult {
-    /// Returns the seed that exposed a bug, if any. A run that merely aborted does not count. Such a run may be
-    /// unrelated to the bug: for example, a node may have failed to start.
+    /// Returns the seed that exposed a bug, if any. A run that merely aborted does not count, because an abort can have
+    /// other causes. For example, a node may have failed to start.
     pub fn bug_seed(&self) -> Option<u64> {
         let failure = self.failure.as_ref()?;
         (failure.anomalies != ["aborted"]).then_some(failure.seed)
