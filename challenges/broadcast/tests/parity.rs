@@ -11,7 +11,7 @@ use eddy_bench::workload;
 use glomers::Context;
 
 #[test]
-fn hardened_solution_passes_as_real_processes_and_in_simulation() {
+fn solution_passes_both_as_real_processes_and_in_simulation() {
     let test = || {
         Test::new(workload::Broadcast)
             .seed(11)
@@ -20,9 +20,10 @@ fn hardened_solution_passes_as_real_processes_and_in_simulation() {
             .rate(40.0)
             .time_limit(secs(2))
     };
-    let real_test = test().command(env!("CARGO_BIN_EXE_broadcast"), ["--strategy", "rounds"]);
+    let real_process_test =
+        test().command(env!("CARGO_BIN_EXE_broadcast"), ["--strategy", "rounds"]);
     let simulated_test = test().simulated(|cx: &Context| Variant::Rounds.node(cx));
-    for test in [real_test, simulated_test] {
+    for test in [real_process_test, simulated_test] {
         let run = test.run().expect("the test can run");
         run.assert_valid();
         assert_eq!(run.protocol_violations(), 0);

@@ -54,8 +54,8 @@ impl<T: Item> StarNode<T> {
     }
 
     fn send_to_other_hubs(&mut self, gossip: &Gossip<T>) {
-        let replacement_hubs = std::mem::take(&mut self.exchange.failover_hubs);
-        let failed_over_groups: BTreeSet<usize> = replacement_hubs
+        let failover_hubs = std::mem::take(&mut self.exchange.failover_hubs);
+        let failed_over_groups: BTreeSet<usize> = failover_hubs
             .iter()
             .map(|hub| self.groups.group_of(*hub))
             .collect();
@@ -67,20 +67,20 @@ impl<T: Item> StarNode<T> {
             !in_same_group(self.me) && !in_same_group(self.hub)
         };
         for hub in default_hubs
-            .chain(replacement_hubs.iter().copied())
+            .chain(failover_hubs.iter().copied())
             .filter(needs_direct_message)
         {
             self.outgoing.push((hub, gossip.clone()));
         }
-        self.exchange.failover_hubs = replacement_hubs;
+        self.exchange.failover_hubs = failover_hubs;
     }
 
     /// Returns the current hubs of the groups that have failed over. A group has failed over if it has a hub that is
     /// not its first node. This method considers only the hubs whose root is this node. The list is empty until a node
     /// fails.
     pub(crate) fn failover_hubs(&self) -> Vec<usize> {
-        let follower_hubs = || self.served_peers(Level::Hubs);
-        let replacement_hubs = follower_hubs().filter(|&hub| !self.groups.is_first_in_group(hub));
+        let child_hubs = || self.served_peers(Level::Hubs);
+        let replacement_hubs = child_hubs().filter(|&hub| !self.groups.is_first_in_group(hub));
         let groups: BTreeSet<usize> = replacement_hubs
             .map(|hub| self.groups.group_of(hub))
             .collect();
@@ -88,15 +88,15 @@ impl<T: Item> StarNode<T> {
             return Vec::new();
         }
         let is_in_failed_over_group = |hub: &usize| groups.contains(&self.groups.group_of(*hub));
-        follower_hubs().filter(is_in_failed_over_group).collect()
+        child_hubs().filter(is_in_failed_over_group).collect()
     }
 
     /// Called when items arrive from node `from`. Records which of those items `from` also sends directly to other
-    /// nodes. `items` holds the highest received item number for each origin.
+    /// nodes. `highest_numbers` holds the highest received item number for each origin.
     ///
     /// If the setting `Windows::direct` is enabled, every node sends its own items directly. Otherwise, only hubs send
     /// directly: each hub sends its group's items to the other groups.
-    pub(crate) fn record_direct_items(&mut self, from: usize, items: &[(Origin, u64)]) {
+    pub(crate) fn record_direct_items(&mut self, from: usize, highest_numbers: &[(Origin, u64)]) {
         let is_sent_directly = |origin: Origin| match self.windows.direct {
             Some(_) => origin.node == from,
             None => self.groups.in_same_group(origin.node, from),
@@ -104,7 +104,10 @@ impl<T: Item> StarNode<T> {
         if self.windows.direct.is_none() && self.groups.in_same_group(from, self.me) {
             return;
         }
-        for &(origin, upto) in items.iter().filter(|(origin, _)| is_sent_directly(*origin)) {
+        for &(origin, upto) in highest_numbers
+            .iter()
+            .filter(|(origin, _)| is_sent_directly(*origin))
+        {
             self.logs.record_direct_send(origin, upto);
         }
     }

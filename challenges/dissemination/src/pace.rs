@@ -61,8 +61,8 @@ impl<T: Item> StarNode<T> {
     /// Returns the earliest time at which the next round may be sent, whether it is a scheduled round or an extra one.
     pub(crate) fn earliest_round_at(&self, level: Level) -> Instant {
         let scheduled_at = self.scheduled_round_at(level);
-        let overdue_at = self.rounds(level).overdue_at;
-        overdue_at
+        let extra_round_at = self.rounds(level).overdue_at;
+        extra_round_at
             .filter(|&time| time + OVERDUE_TOLERANCE < scheduled_at)
             .unwrap_or(scheduled_at)
     }
@@ -82,14 +82,14 @@ impl<T: Item> StarNode<T> {
     /// Returns the time of the next round on the *common schedule*, which the root sets for all hubs. Returns `None` if
     /// the common schedule does not apply to this round, or is not known yet.
     fn common_round_at(&self, level: Level, last_round_at: Instant) -> Option<Instant> {
-        let lead = self.exchange_lead().filter(|_| !self.is_starting(level))?;
+        let lead_time = self.exchange_lead().filter(|_| !self.is_starting(level))?;
         // The schedule is periodic, so the time of a single round (`anchor`) determines it. This node is the root if it
         // is its own hub. The other hubs learn the root's schedule from `uplink.timetable`.
         let anchor = match (level, self.hub == self.me) {
             (Level::Hubs, true) => return None,
-            (Level::Group, true) => self.hub_rounds.last_round_at? + lead,
+            (Level::Group, true) => self.hub_rounds.last_round_at? + lead_time,
             (Level::Hubs, false) => self.uplink.timetable?.next_send_time(),
-            (Level::Group, false) => self.uplink.timetable?.next_send_time() + lead,
+            (Level::Group, false) => self.uplink.timetable?.next_send_time() + lead_time,
         };
         let earliest = last_round_at + self.min_round_gap();
         Some(next_scheduled_time(anchor, self.windows.round, earliest))
@@ -155,13 +155,13 @@ impl<T: Item> StarNode<T> {
         let allows_extra_rounds =
             self.rtt.jitter() < EXTRA_ROUND_JITTER_LIMIT && !self.groups.has_multiple_groups();
         if !waited.is_zero() && allows_extra_rounds {
-            self.schedule_overdue_round(waited, now);
+            self.schedule_extra_round(waited, now);
         }
     }
 
     /// Schedules an extra round for overdue items. `waited` is how long the items have already waited. The round is due
     /// when their total wait reaches the round interval.
-    fn schedule_overdue_round(&mut self, waited: Duration, now: Instant) {
+    fn schedule_extra_round(&mut self, waited: Duration, now: Instant) {
         if self.windows.direct.is_some() {
             return;
         }
@@ -179,7 +179,7 @@ impl<T: Item> StarNode<T> {
     /// Records that items arrived over a link that has just been restored. The hub forwards the items within
     /// [`RECONNECT_DELAY`].
     pub(crate) fn record_reconnect(&mut self, now: Instant) {
-        self.schedule_overdue_round(self.assumed_wait_after_reconnect(), now);
+        self.schedule_extra_round(self.assumed_wait_after_reconnect(), now);
     }
 
     /// Returns the waiting time that the hub assumes for items from a restored link. The value is chosen so that their

@@ -125,7 +125,8 @@ impl<T: Item> StarNode<T> {
         let is_for_this_incarnation = header.peer == Some(self.origin.incarnation);
         if let Some((timestamp, held_ms)) = header.echo.filter(|_| is_for_this_incarnation) {
             link.record_confirmation(timestamp, now);
-            self.measure_rtt(from, timestamp, held_ms, header.next.is_some(), now_ms);
+            let is_round_announced = header.next.is_some();
+            self.measure_rtt(from, timestamp, held_ms, is_round_announced, now_ms);
         }
         let sender_hub = self.hub_of(from);
         let link_changed = previous_link_state != (sender_hub, self.links[from].is_suspected());
@@ -247,16 +248,14 @@ impl<T: Item> StarNode<T> {
         self.send_direct(now);
         // Determine which rounds are due before sending any of them. Sending the round between hubs would otherwise
         // change the time at which the group's round is due.
-        let [due_group_level, due_hub_level] = [Level::Group, Level::Hubs].map(|level| {
-            let is_due = is_due(self.next_round_at(level), now);
-            is_due.then_some(level)
-        });
-        if let Some(level) = due_hub_level {
-            self.send_round(level, now);
+        let [is_group_round_due, is_hubs_round_due] =
+            [Level::Group, Level::Hubs].map(|level| is_due(self.next_round_at(level), now));
+        if is_hubs_round_due {
+            self.send_round(Level::Hubs, now);
         }
         self.send_to_hub(now);
-        if let Some(level) = due_group_level {
-            self.send_round(level, now);
+        if is_group_round_due {
+            self.send_round(Level::Group, now);
         }
         self.probe_silent_neighbors(now);
         self.cache_idle_rounds();

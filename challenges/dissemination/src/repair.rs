@@ -203,17 +203,15 @@ impl<T: Item> StarNode<T> {
         }
         self.has_new_neighbors = false;
         // Skip a neighbor that has unconfirmed messages. It will be probed anyway if it fails to confirm them.
-        let has_never_reported = |&peer: &usize| {
+        let needs_probe = |&peer: &usize| {
             let link = &self.links[peer];
             peer != self.me && !link.incoming.has_reported_logs && link.unconfirmed.is_none()
         };
         let neighbors = self
             .served_peers(Level::Group)
             .chain(self.served_peers(Level::Hubs));
-        let silent_neighbors: Vec<usize> = neighbors
-            .chain([self.hub()])
-            .filter(has_never_reported)
-            .collect();
+        let silent_neighbors: Vec<usize> =
+            neighbors.chain([self.hub()]).filter(needs_probe).collect();
         for peer in silent_neighbors {
             self.send_probe(peer, now);
         }

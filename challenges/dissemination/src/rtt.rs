@@ -22,11 +22,11 @@ const RECENT_SAMPLES: usize = 8;
 
 /// The minimum number of samples that `recent_range` needs. Callers use that range to predict when a message will
 /// arrive. One sample is not enough, because it may be an outlier.
-const MIN_PREDICTION_SAMPLES: usize = 2;
+const MIN_RANGE_SAMPLES: usize = 2;
 
 /// The maximum number of samples that `recent_range` uses. With more samples, the range would adapt too slowly when the
 /// network becomes faster.
-const MAX_PREDICTION_SAMPLES: usize = 4;
+const MAX_RANGE_SAMPLES: usize = 4;
 
 /// Latency counts as steady if the recent samples differ by at most this much.
 const STEADY_SPREAD: Duration = Duration::from_millis(25);
@@ -100,11 +100,11 @@ impl Rtt {
             .map_or(INITIAL_TIMEOUT, |mean| mean + self.slack())
     }
 
-    /// Returns the shortest and the longest round-trip time among the last [`MAX_PREDICTION_SAMPLES`] samples. Returns
-    /// `None` if there are fewer than [`MIN_PREDICTION_SAMPLES`] samples.
+    /// Returns the shortest and the longest round-trip time among the last [`MAX_RANGE_SAMPLES`] samples. Returns
+    /// `None` if there are fewer than [`MIN_RANGE_SAMPLES`] samples.
     pub(crate) fn recent_range(&self) -> Option<RttRange> {
-        let count = self.total_sample_count.min(MAX_PREDICTION_SAMPLES);
-        (count >= MIN_PREDICTION_SAMPLES).then(|| self.range_of_last(count))
+        let count = self.total_sample_count.min(MAX_RANGE_SAMPLES);
+        (count >= MIN_RANGE_SAMPLES).then(|| self.range_of_last(count))
     }
 
     /// Returns whether the buffer of recent samples is full and all samples are nearly equal.

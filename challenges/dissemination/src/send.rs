@@ -149,7 +149,7 @@ impl<T: Item> StarNode<T> {
             None
         };
         let timetable = self.uplink.timetable.filter(|_| peer == hub);
-        let confirming_round_at =
+        let confirmation_expected_at =
             timetable.map(|timetable| timetable.expected_confirmation_at(now));
         // A large cluster is divided into groups, each with its own hub. The level says whether the peer is in this
         // node's group or is another group's hub.
@@ -160,7 +160,7 @@ impl<T: Item> StarNode<T> {
         };
         let next_round_at = self.round_time_to_announce(level);
         // The *lead time* says how long before each round a group's items must reach the group's hub.
-        let lead = self.exchange_lead().filter(|_| level == Level::Group);
+        let lead_time = self.exchange_lead().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
         if expected_reply == ExpectedReply::Answer {
             // This node may have received only part of the items that the peer has announced. List the items that did
@@ -176,7 +176,7 @@ impl<T: Item> StarNode<T> {
             link.expect_confirmation(
                 timestamp,
                 expected_reply == ExpectedReply::Answer,
-                confirming_round_at,
+                confirmation_expected_at,
                 now,
             );
         }
@@ -196,7 +196,7 @@ impl<T: Item> StarNode<T> {
             next: next_round_at
                 .map(|round_at| (round_at - now).as_millis() as u64)
                 .filter(|&ms| ms > 0),
-            lead: lead.map_or(0, |lead| lead.as_millis() as u64),
+            lead: lead_time.map_or(0, |time| time.as_millis() as u64),
             hubs,
         };
         let header = Some(header);

@@ -161,12 +161,12 @@ mod tests {
     }
 
     #[test]
-    fn message_within_the_margin_is_sent_immediately() {
+    fn late_message_is_sent_immediately_if_it_can_still_catch_the_round() {
         let now = Instant::now();
         let jittery = timetable(now, ms(30));
         // At these times, a message is too late for the full margin, but can still catch the round.
-        for delay_ms in [163, 180, 199] {
-            assert_eq!(jittery.send_at(now + ms(delay_ms)), now + ms(delay_ms));
+        for elapsed_ms in [163, 180, 199] {
+            assert_eq!(jittery.send_at(now + ms(elapsed_ms)), now + ms(elapsed_ms));
         }
     }
 
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn late_message_waits_until_the_timetable_expires() {
+    fn message_that_misses_the_round_waits_until_the_timetable_expires() {
         let now = Instant::now();
         // The message is too late for the round that the hub sends at 300 ms. It does not wait for the round at 700 ms,
         // because the timetable expires at 408 ms (400 ms plus the margin). The hub is then assumed to be idle.

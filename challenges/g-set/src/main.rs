@@ -21,9 +21,9 @@ struct Args {
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    let windows = Windows::every(Duration::from_millis(args.round));
+    let batching_windows = Windows::every(Duration::from_millis(args.round));
     match args.strategy {
-        Strategy::Rounds => glomers::run(move |cx| GSet::new(cx, windows)),
+        Strategy::Rounds => glomers::run(move |cx| GSet::new(cx, batching_windows)),
         step => glomers::run(move |cx| step.node(cx)),
     }
 }

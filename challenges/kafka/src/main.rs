@@ -30,6 +30,6 @@ fn main() -> ExitCode {
     };
     match options.strategy {
         Variant::InSync => run(move |cx| Kafka::new(cx, settings)),
-        step => run(move |cx| step.node(cx)),
+        variant => run(move |cx| variant.node(cx)),
     }
 }

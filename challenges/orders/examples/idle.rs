@@ -120,7 +120,7 @@ impl Node {
 /// Returns the request that places order `number`. There are ten products, and each order asks for one, two or three of
 /// them (one unit each).
 fn order_request(number: u64) -> Value {
-    let products = (0..=number % 3).map(|line| format!("p{}", (number + 3 * line) % 10));
+    let products = (0..=number % 3).map(|i| format!("p{}", (number + 3 * i) % 10));
     let lines = products.map(|product| json!([product, 1]));
     json!({"type": "order", "order": format!("o{number}"), "lines": Vec::from_iter(lines)})
 }

@@ -17,7 +17,7 @@ use orders::Options;
 use cluster::{Strategy, cluster_with_size, load};
 
 /// Number of runs for each combination of scenario and strategy.
-const SEEDS: u64 = 20;
+const RUN_COUNT: u64 = 20;
 
 const STRATEGIES: [(&str, Strategy); 6] = [
     ("one-node", Strategy::OneNode),
@@ -106,7 +106,7 @@ struct Metrics {
 impl Metrics {
     fn record_run(&mut self, run: &Run) {
         assert!(run.failure().is_none(), "{:?}", run.failure());
-        self.ok_fraction += run.ok_fraction() / SEEDS as f64;
+        self.ok_fraction += run.ok_fraction() / RUN_COUNT as f64;
         for (invocation, completion) in run.history().pairs() {
             if invocation.f == "order"
                 && let Some(completion) =
@@ -147,7 +147,7 @@ fn main() -> io::Result<()> {
     let mut out = stdout();
     writeln!(
         out,
-        "| | strategy | orders a second | median ms | 99 % ms | ok | anomalies, and in how many of {SEEDS} runs |\n\
+        "| | strategy | orders a second | median ms | 99 % ms | ok | anomalies, and in how many of {RUN_COUNT} runs |\n\
          |---|---|---|---|---|---|---|"
     )?;
     let name_filter = std::env::args().nth(1).unwrap_or_default();
@@ -157,11 +157,11 @@ fn main() -> io::Result<()> {
     {
         for (name, strategy) in STRATEGIES {
             let mut metrics = Metrics::default();
-            for seed in 0..SEEDS {
+            for seed in 0..RUN_COUNT {
                 metrics.record_run(&scenario.run(seed, strategy));
             }
             let [median, p99] = [0.5, 0.99].map(|quantile| metrics.latency_ms(quantile));
-            let rate = metrics.orders as f64 / SEEDS as f64 / DURATION.as_secs_f64();
+            let rate = metrics.orders as f64 / RUN_COUNT as f64 / DURATION.as_secs_f64();
             writeln!(
                 out,
                 "| {} | `{name}` | {rate:.0} | {median} | {p99} | {:.3} | {} |",

@@ -150,11 +150,11 @@ mod tests {
     /// Executes one command for each `(boot, sequence, oldest)` in `stamps`. A command's output is ten times its
     /// sequence number. Returns one flag per command, which is true if the command was executed.
     fn execute(sessions: &mut Sessions<u64>, stamps: &[(u64, u64, u64)]) -> Vec<bool> {
-        let execute = |&(boot, sequence, oldest): &(u64, u64, u64)| {
+        let is_executed = |&(boot, sequence, oldest): &(u64, u64, u64)| {
             let output = sessions.execute(&stamped(boot, sequence, oldest), |command| *command);
             output.is_some_and(|output| *output == 10 * sequence)
         };
-        stamps.iter().map(execute).collect()
+        stamps.iter().map(is_executed).collect()
     }
 
     #[test]

@@ -30,19 +30,18 @@ impl Strategy {
     #[allow(non_upper_case_globals, reason = "it is used like an enum variant")]
     pub const Root: Self = Self::Simple;
 
-    /// Creates a node that uses this strategy. `disk` opens the node's disk, and is called only for the `Raft`
-    /// strategy.
+    /// Creates a node that uses this strategy. `open_disk` is called only for the `Raft` strategy.
     pub fn node<D: Disk>(
         self,
         cx: &Context,
-        disk: impl FnOnce() -> Result<D>,
+        open_disk: impl FnOnce() -> Result<D>,
         options: Options,
     ) -> Result<AnyNode> {
         Ok(match self {
             Self::Keys => AnyNode::new(StepNode(Keys)),
             Self::Whole => AnyNode::new(StepNode(Whole)),
             Self::Simple => AnyNode::new(Database::default()),
-            Self::Raft => AnyNode::new(RaftNode::new(cx, disk()?, options)?),
+            Self::Raft => AnyNode::new(RaftNode::new(cx, open_disk()?, options)?),
         })
     }
 }

@@ -14,7 +14,7 @@ use txn_rw_register::Registers;
 
 /// The parameters of a run.
 struct Scenario {
-    nodes: usize,
+    node_count: usize,
     /// The length of a replication round. Each node sends out its writes once per round.
     round_ms: u64,
     latency_ms: u64,
@@ -23,19 +23,21 @@ struct Scenario {
 
 fn run(scenario: &Scenario) -> Run {
     let &Scenario {
-        nodes,
+        node_count,
         round_ms,
         latency_ms,
         has_partition,
     } = scenario;
     let mut simulation = Simulation::new(Seed(0))
-        .nodes(nodes, move |cx: &Context| Registers::new(cx, ms(round_ms)))
+        .nodes(node_count, move |cx: &Context| {
+            Registers::new(cx, ms(round_ms))
+        })
         .latency(Latency::constant(ms(latency_ms)));
     if has_partition {
         simulation = simulation.nemesis(Partition::halves().every(secs(10)));
     }
     let load = Load::of(workload::TxnRwRegister).consistency_model("monotonic-atomic-view");
-    let load = load.rate(1000.0).concurrency(2 * nodes);
+    let load = load.rate(1000.0).concurrency(2 * node_count);
     simulation.run(load.time_limit(secs(20)))
 }
 
@@ -44,11 +46,11 @@ fn main() {
         "| nodes | latency | round | partition | msgs/op | ok | verdict | anomalies beyond it |"
     );
     println!("|---|---|---|---|---|---|---|---|");
-    for (nodes, latency_ms) in [(2, 0), (5, 10)] {
+    for (node_count, latency_ms) in [(2, 0), (5, 10)] {
         for round_ms in [20, 50, 100, 500] {
             for has_partition in [false, true] {
                 let scenario = Scenario {
-                    nodes,
+                    node_count,
                     round_ms,
                     latency_ms,
                     has_partition,
@@ -77,7 +79,7 @@ fn print_row(scenario: &Scenario, run: &Run) {
     };
     println!(
         "| {} | {} ms | {} ms | {} | {:.3} | {} | {verdict} | {} |",
-        scenario.nodes,
+        scenario.node_count,
         scenario.latency_ms,
         scenario.round_ms,
         if scenario.has_partition { "yes" } else { "no" },

@@ -241,23 +241,27 @@ struct Traffic {
 impl Traffic {
     fn measure(run: &Run) -> Self {
         let mut bytes = 0;
-        let mut by_second: BTreeMap<(u64, _), u64> = BTreeMap::new();
+        let mut counts_by_second_and_node: BTreeMap<(u64, _), u64> = BTreeMap::new();
         for event in run.journal().events() {
             let message = &event.message;
             if !message.body.contains(r#""type":"gossip""#) {
                 continue;
             }
-            let is_sent = event.kind == EventKind::Send;
-            if is_sent {
+            let is_send_event = event.kind == EventKind::Send;
+            if is_send_event {
                 bytes += message.body.len();
             }
-            let node = if is_sent { message.src } else { message.dest };
+            let node = if is_send_event {
+                message.src
+            } else {
+                message.dest
+            };
             let second = event.time.as_secs();
-            *by_second.entry((second, node)).or_default() += 1;
+            *counts_by_second_and_node.entry((second, node)).or_default() += 1;
         }
         Self {
             bytes,
-            peak_messages_per_second: by_second.into_values().max().unwrap_or(0),
+            peak_messages_per_second: counts_by_second_and_node.into_values().max().unwrap_or(0),
         }
     }
 }

@@ -20,7 +20,7 @@ fn max_delivery_time(hop_latency: Duration) -> Duration {
 }
 
 #[test]
-fn delivery_takes_one_round_plus_two_hops_at_any_latency() {
+fn delivery_takes_at_most_one_round_plus_two_hops() {
     for hop_latency in [ms(0), ms(10), ms(100)] {
         for_seeds(2, |seed| {
             let run = cluster(seed, 25, Windows::balanced())
@@ -81,15 +81,15 @@ fn each_link_carries_two_messages_per_round_at_any_cluster_size() {
             let link_count = (node_count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
             let messages_per_op = run.messages_per_op();
-            let limit = 1.15 * 2.0 * link_count * rounds_per_op + 0.025;
+            let message_limit = 1.15 * 2.0 * link_count * rounds_per_op + 0.025;
             assert!(
-                messages_per_op <= limit,
-                "{node_count} nodes: {messages_per_op} > {limit}"
+                messages_per_op <= message_limit,
+                "{node_count} nodes: {messages_per_op} > {message_limit}"
             );
             // A cluster of more than 64 nodes has two levels of hubs. Until these hubs have synchronized their rounds,
             // a value may wait one round at each level.
-            let limit = if node_count > 64 { ms(1100) } else { ms(800) };
-            assert!(run.stable_latency(1.0) < limit);
+            let latency_limit = if node_count > 64 { ms(1100) } else { ms(800) };
+            assert!(run.stable_latency(1.0) < latency_limit);
         });
     }
 }

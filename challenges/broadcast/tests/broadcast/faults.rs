@@ -45,8 +45,8 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
                 );
                 // One-way partitions are exempt from this check. Such a partition may cut only an unused link between
                 // two leaves, and then it drops no messages.
-                let partition_took_effect = run.net().dropped > 0 || kind == PartitionKind::OneWay;
-                assert!(partition_took_effect, "the partition never cut anything");
+                let has_drops_or_is_exempt = run.net().dropped > 0 || kind == PartitionKind::OneWay;
+                assert!(has_drops_or_is_exempt, "the partition never cut anything");
             });
         }
     }
@@ -106,7 +106,7 @@ fn each_side_of_a_partition_delivers_its_own_values() {
 }
 
 #[test]
-fn lost_duplicated_and_reordered_messages_are_repaired() {
+fn cluster_tolerates_lost_duplicated_and_reordered_messages() {
     for_each_seed(|seed| {
         let run = cluster(seed, 25, Windows::balanced())
             .nemesis(Loss::of(0.1).always())

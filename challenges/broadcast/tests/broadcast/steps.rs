@@ -110,7 +110,7 @@ fn longest_staleness(strategy: Variant) -> Duration {
     run.assert_valid();
     assert!(run.pauses() > 0, "the hub was never paused");
     let (values, reads) = (acknowledged_values(&run, 25), reads(&run, 25));
-    let staleness_times = values
+    let staleness_per_stale_read = values
         .iter()
         .filter(|value| value.node > 0)
         .flat_map(|value| {
@@ -120,7 +120,7 @@ fn longest_staleness(strategy: Variant) -> Duration {
             let stale_reads = reads.filter(|read| !read.values.contains(&value.value));
             stale_reads.map(|read| read.invoked_at - value.acked_at)
         });
-    staleness_times.max().unwrap_or_default()
+    staleness_per_stale_read.max().unwrap_or_default()
 }
 
 #[test]

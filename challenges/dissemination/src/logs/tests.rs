@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use super::*;
 
+const NODE_COUNT: usize = 3;
+
 const ORIGIN: Origin = Origin {
     node: 1,
     incarnation: 9,
@@ -31,7 +33,7 @@ impl Item for KeyedItem {
 }
 
 fn logs_with<T: Item>(items: impl IntoIterator<Item = T>) -> Logs<T> {
-    let mut logs = Logs::new(3);
+    let mut logs = Logs::new(NODE_COUNT);
     for item in items {
         logs.push(ORIGIN, item);
     }
@@ -142,7 +144,7 @@ proptest! {
     #[test]
     fn reordered_runs_yield_a_log_prefix(deliveries in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
         let sender_logs = logs_with(0..30_i64);
-        let mut receiver_logs = Logs::new(3);
+        let mut receiver_logs = Logs::new(NODE_COUNT);
         let mut new_items = Vec::new();
         for (after, limit) in deliveries {
             if let Some(run) = sender_logs.read_run(ORIGIN, after, limit) {

@@ -168,11 +168,11 @@ fn items_arrive_once_and_in_order_despite_loss_and_reordering() {
         cluster.jitter = Duration::from_millis(300);
         cluster.is_lost = Box::new(|elapsed, _, _, rng| elapsed < secs(20) && rng.random_bool(0.1));
         let mut published_count = 0;
-        for step in 1..=100 {
+        for item in 1..=100 {
             let node = cluster.rng.random_range(0..7);
-            cluster.publish(node, step);
+            cluster.publish(node, item);
             published_count += 1;
-            cluster.run_until(Duration::from_millis(200) * step as u32);
+            cluster.run_until(Duration::from_millis(200) * item as u32);
         }
         cluster.run_until(secs(60));
         assert!(cluster.has_converged(), "seed {seed}");
@@ -434,9 +434,9 @@ fn late_items_wait_at_most_one_round_interval() {
     };
     publish_until(&mut cluster, secs(5));
     cluster.extra_delay = Duration::from_millis(30);
-    let late_since = cluster.now;
+    let delay_started_at = cluster.now;
     publish_until(&mut cluster, secs(7));
-    let max_latency = cluster.max_latency_since(late_since);
+    let max_latency = cluster.max_latency_since(delay_started_at);
     let bound = WINDOWS.round + 2 * (HOP + cluster.extra_delay) + Duration::from_millis(20);
     assert!(max_latency < bound, "{max_latency:?}");
 }

@@ -52,7 +52,7 @@ fn max_read_lag() -> Duration {
 }
 
 fn print_metrics(run: &Run) {
-    let latency = |f, quantile| run.latency_of(f, quantile);
+    let latency = |op_name, quantile| run.latency_of(op_name, quantile);
     eprintln!(
         "{:.3} messages per op, ok {:.4}, add {:?} {:?}, read {:?} {:?}",
         run.messages_per_op(),
@@ -231,7 +231,7 @@ fn idle_counter_sends_no_periodic_messages() {
         // final read, each node makes three requests. It first writes its own key again, which keeps seq-kv from
         // returning stale values. It then reads the keys of the other two nodes. A request and its reply count as two
         // messages.
-        let (startup_messages, final_read_messages) = (4, 2 + 2 * 2);
+        let (startup_messages, final_read_messages) = (2 * 2, 3 * 2);
         assert_eq!(
             run.journal().servers.sent,
             3 * (startup_messages + final_read_messages)

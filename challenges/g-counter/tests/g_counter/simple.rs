@@ -16,7 +16,7 @@ fn node(cx: &Context) -> AnyNode {
 
 /// Uses the settings of Fly.io's challenge 4, the grow-only counter.
 #[test]
-fn solution_sends_few_messages_in_challenge_4() {
+fn solution_passes_challenge_4_with_few_messages() {
     for_seeds(2, |seed| {
         let run = Simulation::new(seed)
             .nodes(3, node)

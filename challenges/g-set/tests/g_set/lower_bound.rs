@@ -24,7 +24,7 @@ pub const HOP_LATENCY: Duration = Duration::from_millis(100);
 /// 3. The amount by which the stable latency exceeds the lower bound.
 pub fn median_latencies(run: &Run) -> [Duration; 3] {
     let partitions = Partitions::from_run(run);
-    let last_miss_times = last_misses(run);
+    let last_miss_times = find_last_misses(run);
     let latencies = successful_ops(run, "add").map(|(add, ack)| {
         let last_miss = last_miss_times.get(&int_value(&ack.value)).copied();
         let stable_latency = last_miss.map_or(Duration::ZERO, |at| at.saturating_sub(ack.time));
@@ -74,18 +74,18 @@ fn successful_ops<'a>(
 }
 
 /// Maps each element to the invocation time of the last read that missed the element.
-fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
+fn find_last_misses(run: &Run) -> BTreeMap<i64, Duration> {
     let adds = successful_ops(run, "add").map(|(_, ack)| int_value(&ack.value));
-    let mut pending_elements: BTreeSet<i64> = adds.collect();
+    let mut elements_not_yet_missed: BTreeSet<i64> = adds.collect();
     let mut misses = BTreeMap::new();
     let mut reads: Vec<_> = successful_ops(run, "read").collect();
     reads.sort_by_key(|(read, _)| std::cmp::Reverse(read.time));
     for (read, completion) in reads {
         let elements_read = elements_in_read(completion);
-        for missing_element in pending_elements.difference(&elements_read) {
+        for missing_element in elements_not_yet_missed.difference(&elements_read) {
             misses.insert(*missing_element, read.time);
         }
-        pending_elements.retain(|element| elements_read.contains(element));
+        elements_not_yet_missed.retain(|element| elements_read.contains(element));
     }
     misses
 }

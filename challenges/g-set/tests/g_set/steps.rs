@@ -29,8 +29,8 @@ fn partition_loses_elements_only_without_retransmission() {
     for_seeds(3, |seed| {
         let verdict = run_partitioned(seed, Strategy::Once).verdict();
         assert_eq!(verdict, Verdict::Invalid);
-        for step in [Strategy::Retry, Strategy::Simple, Strategy::Rounds] {
-            run_partitioned(seed, step).assert_valid();
+        for strategy in [Strategy::Retry, Strategy::Simple, Strategy::Rounds] {
+            run_partitioned(seed, strategy).assert_valid();
         }
     });
 }
@@ -46,8 +46,8 @@ fn max_gossip_len(run: &Run) -> usize {
 #[test]
 fn message_counts_and_sizes_match_the_lesson() {
     let [retry_run, simple_run, rounds_run] = [Strategy::Retry, Strategy::Simple, Strategy::Rounds]
-        .map(|step| {
-            let run = cluster(Seed(1), step).record_all_messages().run(load());
+        .map(|strategy| {
+            let run = cluster(Seed(1), strategy).record_all_messages().run(load());
             run.assert_valid();
             run
         });

@@ -20,11 +20,13 @@ pub fn swarm() -> Swarm {
 
 /// Runs `GSet` nodes in the given configuration. The interval between their gossip rounds is chosen at random.
 pub fn run(config: &Configuration) -> Run {
-    let windows = Windows::every(ms(config.rng().random_range(1..1000)));
+    let gossip_timing = Windows::every(ms(config.rng().random_range(1..1000)));
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| GSet::new(cx, windows))
-        .note(format_args!("{windows:?}"))
+        .nodes(config.nodes, move |cx: &Context| {
+            GSet::new(cx, gossip_timing)
+        })
+        .note(format_args!("{gossip_timing:?}"))
         .run(config.load())
 }
 

@@ -80,10 +80,10 @@ impl Balancer {
     /// Sets this node's capacity (its slot count and speed), and reports it to the other nodes.
     pub fn set_capacity(self: &Rc<Self>, capacity: Capacity) {
         self.worker.set_capacity(capacity);
-        for (position, node) in self.cx.nodes().iter().enumerate() {
-            if position != self.own_index {
+        for (index, node) in self.cx.nodes().iter().enumerate() {
+            if index != self.own_index {
                 self.cx
-                    .send(node, &PeerRequest::Report(self.load_report_for(position)));
+                    .send(node, &PeerRequest::Report(self.load_report_for(index)));
             }
         }
         self.request_scheduling_pass();
@@ -290,10 +290,10 @@ impl Balancer {
     pub(crate) fn candidates(&self, now: Instant) -> Vec<Candidate> {
         let peers = self.peers.borrow();
         let workers = peers.iter().enumerate();
-        let workers = workers.filter_map(|(position, peer)| {
-            if position == self.own_index {
+        let workers = workers.filter_map(|(index, peer)| {
+            if index == self.own_index {
                 Some(Candidate {
-                    position,
+                    position: index,
                     capacity: self.worker.capacity()?,
                     free_at: self.worker.free_at(now),
                     outstanding: peer.outstanding,
@@ -302,7 +302,7 @@ impl Balancer {
                     one_way: Duration::ZERO,
                 })
             } else {
-                peer.candidate(position, now)
+                peer.candidate(index, now)
                     .filter(|worker| peer.health.is_usable(worker.outstanding))
             }
         });
@@ -329,7 +329,7 @@ impl Balancer {
             let [a, b] = [a, b].map(|peer| peer.received_jobs.count(now));
             a.total_cmp(&b)
         });
-        busiest.map(|(position, _)| position)
+        busiest.map(|(index, _)| index)
     }
 
     /// Waits until the next scheduling pass is due.
@@ -349,10 +349,8 @@ impl Balancer {
     }
 }
 
-fn update_worker(workers: &mut [Candidate], position: usize, update: impl FnOnce(&mut Candidate)) {
-    let worker = workers
-        .iter_mut()
-        .find(|worker| worker.position == position);
+fn update_worker(workers: &mut [Candidate], node: usize, update: impl FnOnce(&mut Candidate)) {
+    let worker = workers.iter_mut().find(|worker| worker.position == node);
     if let Some(worker) = worker {
         update(worker);
     }

@@ -178,7 +178,7 @@ async fn call_peer(
 /// called only when a job arrives, so an idle cluster sends no probes.
 pub fn probe_peers(balancer: &Rc<Balancer>) {
     let now = Instant::now();
-    let is_due = |peer: &mut Peer| {
+    let start_probe_if_due = |peer: &mut Peer| {
         (peer.health.is_suspected() || !peer.has_reported_capacity())
             && peer.health.try_start_probe(now)
     };
@@ -186,7 +186,8 @@ pub fn probe_peers(balancer: &Rc<Balancer>) {
         let peers = &mut *balancer.peers.borrow_mut();
         let peers = peers.iter_mut().enumerate();
         let others = peers.filter(|(index, _)| *index != balancer.own_index);
-        let due_peers = others.filter_map(|(index, peer)| is_due(peer).then_some(index));
+        let due_peers =
+            others.filter_map(|(index, peer)| start_probe_if_due(peer).then_some(index));
         due_peers.collect()
     };
     for node in due_peers {

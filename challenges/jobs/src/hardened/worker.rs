@@ -55,7 +55,7 @@ struct State {
     running: BTreeMap<JobId, Instant>,
     queue: VecDeque<QueuedJob>,
     /// For each idle slot, the time at which its last job ended. Slots that have never run a job are not listed.
-    freed_at: VecDeque<Instant>,
+    idle_since: VecDeque<Instant>,
     /// For each job, one channel per waiting task. Each channel receives a message when the job has run. If the job is
     /// withdrawn, its channels are closed instead.
     waiters: BTreeMap<JobId, Vec<oneshot::Sender<()>>>,
@@ -193,9 +193,9 @@ impl Worker {
         } = state.queue.pop_front()?;
         // Tokio's timers fire 1 ms late. To compensate, backdate the start to the time at which the slot's previous job
         // was scheduled to end.
-        let freed_at = state.freed_at.pop_front().unwrap_or(now);
+        let idle_since = state.idle_since.pop_front().unwrap_or(now);
         let earliest = now.checked_sub(MAX_TIMER_DELAY).unwrap_or(now);
-        let start = freed_at.max(queued_at).max(earliest).min(now);
+        let start = idle_since.max(queued_at).max(earliest).min(now);
         let end = start + capacity.service_time(units);
         state.running.insert(job.clone(), end);
         Some((job, end))
@@ -204,7 +204,7 @@ impl Worker {
     /// Records that a job has run, and notifies its waiters.
     pub fn finish_job(&self, job: &JobId) {
         let state = &mut *self.state.borrow_mut();
-        state.freed_at.extend(state.running.remove(job));
+        state.idle_since.extend(state.running.remove(job));
         *state.run_counts.entry(job.clone()).or_default() += 1;
         for waiter in state.waiters.remove(job).into_iter().flatten() {
             // Ignore the error, which only means that the task has stopped waiting.

@@ -16,9 +16,9 @@ pub struct RoundRobin {
 
 impl Policy for RoundRobin {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, _: &mut Random<'_>) -> Choice {
-        let mut workers = situation.workers.iter().map(|worker| worker.position);
-        let first = workers.clone().next().expect("there is a worker");
-        let next = workers.find(|&worker| Some(worker) > self.last);
+        let mut positions = situation.workers.iter().map(|worker| worker.position);
+        let first = positions.clone().next().expect("there is a worker");
+        let next = positions.find(|&position| Some(position) > self.last);
         self.last = Some(next.unwrap_or(first));
         Choice::Run(next.unwrap_or(first))
     }

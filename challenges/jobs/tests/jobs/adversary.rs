@@ -21,36 +21,36 @@ fn assert_policy_survives(policy: Kind) {
 
 /// `Best` is the default policy. It holds each job until a worker has a free slot.
 #[test]
-fn best_policy_loses_no_jobs() {
+fn best_policy_survives_adversary() {
     assert_policy_survives(Kind::Best);
 }
 
 #[test]
-fn two_choices_policy_loses_no_jobs() {
+fn two_choices_policy_survives_adversary() {
     assert_policy_survives(Kind::TwoChoices);
 }
 
 #[test]
-fn least_response_time_policy_loses_no_jobs() {
+fn least_response_time_policy_survives_adversary() {
     assert_policy_survives(Kind::LeastResponseTime);
 }
 
 #[test]
-fn least_connections_policy_loses_no_jobs() {
+fn least_connections_policy_survives_adversary() {
     assert_policy_survives(Kind::LeastConnections);
 }
 
 #[test]
-fn weighted_round_robin_policy_loses_no_jobs() {
+fn weighted_round_robin_policy_survives_adversary() {
     assert_policy_survives(Kind::WeightedRoundRobin);
 }
 
 #[test]
-fn round_robin_policy_loses_no_jobs() {
+fn round_robin_policy_survives_adversary() {
     assert_policy_survives(Kind::RoundRobin);
 }
 
 #[test]
-fn random_policy_loses_no_jobs() {
+fn random_policy_survives_adversary() {
     assert_policy_survives(Kind::Random);
 }

@@ -20,7 +20,9 @@ fn idle_cluster_sends_only_capacity_reports() {
 #[test]
 fn each_job_needs_about_two_messages() {
     for_seeds(1, |seed| {
-        let run = cluster(seed, Kind::Best, Scenario::Equal).run(load(Scenario::Equal, 0.7));
+        let utilization = 0.7;
+        let run =
+            cluster(seed, Kind::Best, Scenario::Equal).run(load(Scenario::Equal, utilization));
         let messages = run.messages_per_op();
         assert!(messages < 2.2, "{messages}");
     });

@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::controlled_node::ControlledNode;
 
 #[test]
-fn capacity_without_slots_is_rejected() {
+fn capacity_of_zero_slots_is_rejected() {
     let make_node = |cx: &Context| Jobs::new(cx, Kind::Best);
     let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
     node.send(

@@ -119,7 +119,7 @@ pub struct Kafka {
     /// Notified if a request arrives during startup. This ends the startup delay early.
     first_message_signal: Notify,
     /// Notified when the timer task must wake up earlier than `timer_deadline`.
-    timer_changed: Notify,
+    timer_signal: Notify,
     /// The time at which the timer task will wake up, or `None` while the task is not sleeping.
     timer_deadline: Cell<Option<Instant>>,
     /// Notified when the broker has a *proposal* to submit to lin-kv. A proposal changes a shard's leader or replicas.
@@ -143,7 +143,7 @@ impl Kafka {
             is_started: Cell::new(is_single_node),
             start_signal: Notify::new(),
             first_message_signal: Notify::new(),
-            timer_changed: Notify::new(),
+            timer_signal: Notify::new(),
             timer_deadline: Cell::new(None),
             proposal_signal: Notify::new(),
         }
@@ -191,7 +191,7 @@ impl Kafka {
         cx.show(|| broker.display_state(cx.nodes()));
         let wake_at = broker.wake_at();
         if self.timer_deadline.get().is_some_and(|at| wake_at < at) {
-            self.timer_changed.notify_one();
+            self.timer_signal.notify_one();
         }
     }
 
@@ -220,7 +220,7 @@ impl Kafka {
             tokio::select! {
                 biased;
                 () = sleep_until(wake_at) => {}
-                () = self.timer_changed.notified() => {}
+                () = self.timer_signal.notified() => {}
             }
             self.timer_deadline.set(None);
             self.broker.borrow_mut().handle_timers(Instant::now());

@@ -6,10 +6,10 @@ use tokio::time::Instant;
 
 /// The backoff before the first retry. A peer may delay acknowledgements in order to batch them, so this value must
 /// exceed the longest such delay.
-const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(250);
 
 /// The cap on the exponential backoff. The timer waits for the backoff plus two round trips.
-const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// A retransmission timer with exponential backoff. Each stream of data has its own timer, so that an acknowledgement
 /// for one stream does not postpone the retries of another.
@@ -34,8 +34,8 @@ impl RetryTimer {
             *self = Self::default();
         }
         if has_unacked && self.fires_at.is_none() {
-            let backoff = FIRST_RETRY_DELAY * 2_u32.pow(self.fired_count.min(8));
-            self.fires_at = Some(now + backoff.min(MAX_RETRY_DELAY) + 2 * round_trip);
+            let backoff = INITIAL_BACKOFF * 2_u32.pow(self.fired_count.min(8));
+            self.fires_at = Some(now + backoff.min(MAX_BACKOFF) + 2 * round_trip);
         }
     }
 
@@ -76,7 +76,7 @@ mod tests {
         assert_eq!(delays, [250, 500, 1000, 1000]);
         // Some data is acknowledged, which resets the backoff.
         timer.update(true, true, Duration::ZERO, now);
-        assert_eq!(timer.fires_at(), Some(now + FIRST_RETRY_DELAY));
+        assert_eq!(timer.fires_at(), Some(now + INITIAL_BACKOFF));
         // All data is acknowledged, which stops the timer.
         timer.update(false, true, Duration::ZERO, now);
         assert_eq!(timer.fires_at(), None);

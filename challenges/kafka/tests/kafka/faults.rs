@@ -63,8 +63,8 @@ fn two_node_partition_causes_no_loss_or_duplicates() {
 #[test]
 fn send_without_a_reachable_leader_is_refused_within_a_second() {
     for_each_seed(|seed| {
-        let cut = Partition::halves().between(secs(2), secs(14));
-        let run = run_and_check(2, 300.0, cluster(seed, 2).nemesis(cut));
+        let partition = Partition::halves().between(secs(2), secs(14));
+        let run = run_and_check(2, 300.0, cluster(seed, 2).nemesis(partition));
         assert!(run.net().dropped > 0, "the partition never cut anything");
         let sends = Outcomes::of("send", &run);
         assert!(sends.refused >= 20 && sends.unknown <= 4, "{sends:?}");
@@ -107,9 +107,9 @@ fn majority_replaces_an_isolated_leader() {
         let other_nodes = others.clone();
         let simulation = cluster(seed, 3).script(async move |controls| {
             sleep(secs(3)).await;
-            let cut = controls.cut(&[isolated_node], &other_nodes);
+            let partition_guard = controls.cut(&[isolated_node], &other_nodes);
             sleep(secs(9)).await;
-            drop(cut);
+            drop(partition_guard);
         });
         let run = run_and_check(3, 300.0, simulation);
         assert!(run.net().dropped > 0, "the partition never cut anything");
@@ -199,10 +199,10 @@ fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
             fault(first.min(second), first.max(second) + ms(300))
         };
         let kill = at_random_times(|from, to| Kill::one().between(from, to));
-        let cut = at_random_times(|from, to| Partition::any().between(from, to));
+        let partition = at_random_times(|from, to| Partition::any().between(from, to));
         let one_way = at_random_times(|from, to| Partition::one_way().between(from, to));
         let pause = at_random_times(|from, to| Pause::one().between(from, to));
-        [kill, cut, one_way, pause]
+        [kill, partition, one_way, pause]
             .into_iter()
             .fold(simulation, Simulation::nemesis)
     })
@@ -269,7 +269,7 @@ fn assert_only_loss_errors(run: &Run) {
 /// Each key has only one replica. During a partition, a node can still complete sends for the keys that are stored on
 /// its own side.
 #[test]
-fn single_replica_serves_both_halves_of_a_partition() {
+fn unreplicated_keys_accept_sends_during_a_partition() {
     for_each_seed(|seed| {
         let simulation = cluster_with(one_replica(), seed, 2)
             .nemesis(Partition::halves().between(secs(2), secs(14)));

@@ -52,7 +52,7 @@ fn two_nodes_meet_message_and_latency_targets() {
 
 /// Challenges 5b and 5c with a replication factor of 1. A `send` is acknowledged once the leader has stored its record.
 #[test]
-fn single_replica_meets_lower_message_target() {
+fn single_replica_needs_fewer_messages() {
     for_each_seed(|seed| {
         let run = cluster_with(one_replica(), seed, 2).run(full_load(2));
         assert_all_requests_succeed(&run);

@@ -26,7 +26,7 @@ fn cluster_recovers_from_outages_within_time_bounds() {
 
 /// With a latency of 600 ms, a round trip takes 1.2 s. That exceeds the default RPC timeout of 1 s.
 #[test]
-fn sends_succeed_even_if_round_trips_exceed_the_call_timeout() {
+fn send_succeeds_even_if_round_trips_exceed_the_rpc_timeout() {
     let run = crate::cluster(1.into(), 2)
         .latency(Latency::constant(ms(600)))
         .run(crate::load(2, 5.0).time_limit(secs(40)));

@@ -31,7 +31,7 @@ fn run_without_faults(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     cluster(seed, nodes, strategy).run(load)
 }
 
-fn errors(run: &Run) -> BTreeSet<ErrorType> {
+fn error_types(run: &Run) -> BTreeSet<ErrorType> {
     analysis(run).errors().keys().copied().collect()
 }
 
@@ -46,7 +46,7 @@ fn memory_strategy_is_valid_on_one_node() {
 fn memory_and_read_write_strategies_reuse_offsets_on_two_nodes() {
     for_seeds(1, |seed| {
         for step in [Variant::Memory, Variant::ReadWrite] {
-            let errors = errors(&run_without_faults(seed, 2, step));
+            let errors = error_types(&run_without_faults(seed, 2, step));
             assert!(
                 errors.contains(&ErrorType::InconsistentOffsets),
                 "{step:?}: {errors:?}"
@@ -130,7 +130,7 @@ fn sends_acked_during_outage(run: &Run) -> usize {
 #[test]
 fn leader_strategy_loses_logs_when_a_node_is_killed() {
     for_seeds(1, |seed| {
-        let errors = errors(&run_with_kill(seed, Variant::Leader, ms(100)));
+        let errors = error_types(&run_with_kill(seed, Variant::Leader, ms(100)));
         // Acknowledged messages are gone, or their offsets were reused.
         let loss_errors = [ErrorType::Unseen, ErrorType::InconsistentOffsets];
         assert!(
@@ -142,7 +142,7 @@ fn leader_strategy_loses_logs_when_a_node_is_killed() {
 
 /// The `Copies` strategy replicates each message to all nodes before it acknowledges the send.
 #[test]
-fn copies_strategy_loses_nothing_but_cannot_send_during_an_outage() {
+fn copies_strategy_loses_nothing_but_acknowledges_no_sends_during_an_outage() {
     for_seeds(1, |seed| {
         run_with_kill(seed, Variant::Copies, ms(100)).assert_valid();
         let run = run_with_kill(seed, Variant::Copies, secs(4));
@@ -152,7 +152,7 @@ fn copies_strategy_loses_nothing_but_cannot_send_during_an_outage() {
 }
 
 #[test]
-fn in_sync_strategy_replaces_a_killed_node() {
+fn in_sync_strategy_keeps_acknowledging_sends_during_an_outage() {
     for_seeds(1, |seed| {
         let run = run_with_kill(seed, Variant::InSync, secs(4));
         run.assert_valid();

@@ -72,10 +72,10 @@ impl Lease {
         let Recovered {
             wal,
             persistent,
-            remark,
+            remark: recovery_warning,
         } = Wal::recover::<NoCommand>(Box::new(disk), MAX_LOG_BYTES)?;
-        if let Some(remark) = remark {
-            cx.log(&remark);
+        if let Some(warning) = recovery_warning {
+            cx.log(&warning);
         }
         let id = NodeId::from(cx.id());
         let term = persistent.current_term;

@@ -15,7 +15,7 @@ use crate::cluster::{
 ///
 /// A slow election would leave a gap between two leaders, which could hide an overlap of their leases. The cluster is
 /// therefore configured so that elections take almost no time.
-fn run(seed: Seed, factor: f64) -> Run {
+fn run_with_drift(seed: Seed, factor: f64) -> Run {
     // `claim` tracks which node most recently claimed to be the leader. The nemesis isolates that node.
     let claim = LatestClaim::default();
     let timing = Timing {
@@ -40,7 +40,7 @@ fn run(seed: Seed, factor: f64) -> Run {
 fn one_percent_clock_drift_is_safe() {
     for_seeds(2, |seed| {
         for factor in [1.01, 1.0 / 1.01] {
-            let run = run(seed, factor);
+            let run = run_with_drift(seed, factor);
             run.assert_valid();
             // A tenure is a period during which one node is the leader.
             assert!(analysis(&run).tenures().len() > 1, "no leader was replaced");
@@ -52,6 +52,6 @@ fn one_percent_clock_drift_is_safe() {
 fn thirty_percent_clock_drift_causes_split_brain() {
     // `split_brain` returns the total time during which there were two leaders.
     let has_split_brain =
-        (0..3).any(|seed| analysis(&run(seed.into(), 1.3)).split_brain() > ms(100));
+        (0..3).any(|seed| analysis(&run_with_drift(seed.into(), 1.3)).split_brain() > ms(100));
     assert!(has_split_brain, "no seed produced split brain");
 }

@@ -28,7 +28,7 @@ fn fault_free_cluster_meets_message_rate_target() {
 /// Returns the mean number of messages that are needed to elect a new leader after a crash.
 fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
     let seeds = 0..3;
-    let messages = seeds.clone().map(|seed| {
+    let message_counts = seeds.clone().map(|seed| {
         // `latest_claim` tracks which node most recently claimed to be the leader, so that the nemesis can kill it.
         let (simulation, latest_claim) = cluster(seed.into(), strategy, node_count);
         let killed_at = secs(5);
@@ -41,7 +41,7 @@ fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
         assert_eq!(run.kills(), 1);
         count_election_messages(&run, killed_at, secs(8))
     });
-    messages.sum::<usize>() as f64 / seeds.count() as f64
+    message_counts.sum::<usize>() as f64 / seeds.count() as f64
 }
 
 /// Counts the election messages that were sent between the times `from` and `to`. Heartbeats and renewals are routine
@@ -70,10 +70,10 @@ fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
         message_count += usize::from(is_election_message);
     }
     // The highest term belongs to the new leader. Count one renewal for each node that this leader notified.
-    let last_term = renewals.iter().filter_map(|(term, _)| term.as_u64()).max();
+    let highest_term = renewals.iter().filter_map(|(term, _)| term.as_u64()).max();
     let notified_nodes: BTreeSet<EndpointId> = renewals
         .iter()
-        .filter(|(term, _)| term.as_u64() == last_term)
+        .filter(|(term, _)| term.as_u64() == highest_term)
         .map(|(_, dest)| *dest)
         .collect();
     message_count + notified_nodes.len()

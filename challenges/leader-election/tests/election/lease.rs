@@ -15,25 +15,28 @@ const SEEDS: u64 = 4;
 /// Runs five nodes under faults, and asserts that the run is valid. In a valid run, there is at most one leader at a
 /// time, and all nodes eventually agree on the leader.
 ///
-/// `faults` creates the fault schedules. It receives a `LatestClaim`, which tracks the last node that claimed to be the
-/// leader, so that a fault can target that node.
+/// `make_schedules` creates the fault schedules. It receives a `LatestClaim`, which tracks the last node that claimed
+/// to be the leader, so that a fault can target that node.
 ///
-/// `fault_occurred` returns whether the faults had an effect. For example, it may count *tenures* to confirm that the
+/// `faults_had_effect` confirms that the faults affected the run. For example, it may count *tenures* to check that the
 /// leader changed. A tenure is the period in which one node leads in one term.
 fn assert_lease_survives(
-    faults: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync,
-    fault_occurred: fn(&Run) -> bool,
+    make_schedules: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync,
+    faults_had_effect: fn(&Run) -> bool,
 ) {
     for_seeds(SEEDS, |seed| {
-        let (simulation, claim) = cluster(seed, Strategy::Lease, 5);
-        let faults = faults(&claim).into_iter();
-        let run = faults
-            .fold(simulation, |simulation, fault| simulation.nemesis(fault))
+        let (simulation, latest_claim) = cluster(seed, Strategy::Lease, 5);
+        let schedules = make_schedules(&latest_claim).into_iter();
+        let run = schedules
+            .fold(simulation, |simulation, schedule| {
+                simulation.nemesis(schedule)
+            })
             .run(load(5));
         run.assert_valid();
-        assert_eq!(analysis(&run).split_brain(), ms(0));
+        let split_brain_duration = analysis(&run).split_brain();
+        assert_eq!(split_brain_duration, ms(0));
         assert_eq!(run.protocol_violations(), 0);
-        assert!(fault_occurred(&run), "the fault never occurred");
+        assert!(faults_had_effect(&run), "the fault never occurred");
     });
 }
 
@@ -45,7 +48,8 @@ fn fault_free_cluster_keeps_its_first_leader() {
             let run = simulation.run(load(node_count));
             run.assert_valid();
             assert_eq!(analysis(&run).tenures().len(), 1);
-            assert!(analysis(&run).leaderless() < ms(300));
+            let leaderless_duration = analysis(&run).leaderless();
+            assert!(leaderless_duration < ms(300));
         }
     });
 }
@@ -116,7 +120,7 @@ fn unreliable_network_does_not_cause_split_brain() {
 }
 
 #[test]
-fn voter_restarts_do_not_cause_split_brain() {
+fn node_restarts_do_not_cause_split_brain() {
     assert_lease_survives(
         |_| vec![Kill::of(Target::Minority).every(ms(700))],
         |run| run.kills() > 3,
@@ -124,7 +128,7 @@ fn voter_restarts_do_not_cause_split_brain() {
 }
 
 #[test]
-fn large_wall_clock_jumps_have_no_effect() {
+fn large_wall_clock_jumps_do_not_cause_split_brain() {
     assert_lease_survives(
         |_| {
             vec![

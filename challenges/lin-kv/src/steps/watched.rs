@@ -37,7 +37,7 @@ impl Watched {
     }
 
     /// Runs `task`, and calls `after_poll` each time the task has been polled.
-    async fn run_with_reports<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
+    async fn run_and_report_state<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
         let mut task = pin!(task);
         poll_fn(|task_cx| {
             let poll = task.as_mut().poll(task_cx);
@@ -74,12 +74,13 @@ impl Node for Watched {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        self.run_with_reports(self.raft.handle(request, cx), cx)
+        self.run_and_report_state(self.raft.handle(request, cx), cx)
             .await
     }
 
     async fn background(&self, cx: &Context) {
-        self.run_with_reports(self.raft.background(cx), cx).await;
+        self.run_and_report_state(self.raft.background(cx), cx)
+            .await;
     }
 }
 

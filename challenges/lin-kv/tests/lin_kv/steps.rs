@@ -77,7 +77,7 @@ fn answered_fraction(run: &Run, from: Duration, to: Duration) -> f64 {
 }
 
 #[test]
-fn copies_strategy_serves_stale_reads_even_without_faults() {
+fn reads_are_stale_in_the_copies_strategy_even_without_faults() {
     for_seeds(1, |seed| {
         assert_not_linearizable(&run(Strategy::Copies, seed, ms(100), NO_FAULTS))
     });
@@ -123,7 +123,7 @@ fn majority_and_simple_strategies_survive_a_crash_and_a_partition() {
 }
 
 #[test]
-fn restarting_a_quorum_loses_data_without_a_persistent_log() {
+fn only_a_persistent_log_survives_a_crash_of_the_majority() {
     for_seeds(1, |seed| {
         assert_not_linearizable(&run(Strategy::Simple, seed, LATENCY, MAJORITY_CRASH));
         run(Strategy::Raft, seed, LATENCY, MAJORITY_CRASH).assert_valid();

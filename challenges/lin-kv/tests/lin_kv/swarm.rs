@@ -10,21 +10,22 @@ use raft::{Disks, Options};
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub fn swarm() -> Swarm {
+    let fault_free_tail = secs(4);
     Swarm::of(workload::LinKv)
         .rate(50.0..=150.0)
         .latency_up_to(ms(30))
-        .time_limit(secs(15), secs(4))
+        .time_limit(secs(15), fault_free_tail)
 }
 
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let mut rng = config.rng();
-    let sync_time = ms(rng.random_range(0..5));
-    let disks = Disks::new(sync_time);
+    let sync_duration = ms(rng.random_range(0..5));
+    let disks = Disks::new(sync_duration);
     let mut options = Options::with_request_timeout(REQUEST_TIMEOUT);
     options.log_bytes_min = rng.random_range(1_000..50_000);
     options.raft.message_bytes_max = rng.random_range(200..20_000);
     let note = format!(
-        "syncs of {sync_time:?}, logs from {} bytes, messages up to {} bytes",
+        "syncs of {sync_duration:?}, logs from {} bytes, messages up to {} bytes",
         options.log_bytes_min, options.raft.message_bytes_max
     );
     let make_node = move |cx: &Context| {

@@ -73,14 +73,14 @@ impl PendingRequests {
     ) -> Result<ShardReply> {
         let id = self.last_id.get() + 1;
         self.last_id.set(id);
-        let (sender, reply) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         self.reply_senders.borrow_mut().insert(id, sender);
         let _guard = PendingGuard {
             pending_requests: self,
             id,
         };
         self.add_to_batch(node, |message| message.requests.push((id, shard, request)));
-        match timeout_at(deadline, reply).await {
+        match timeout_at(deadline, receiver).await {
             Ok(Ok(ShardReply::Failed)) => {
                 Err(Error::timeout(format!("{node} does not know the outcome")))
             }

@@ -234,11 +234,12 @@ impl<R: Replicas> ShopNode<R> {
         &self,
         cx: &Context,
         home: ShardId,
-        order: &str,
+        order_id: &str,
         deadline: Instant,
     ) -> Result<()> {
+        // An order form holds everything that a node needs to complete the order.
         let find_open_order = |shard: &Shard| {
-            let order_form = shard.open_order(order);
+            let order_form = shard.open_order(order_id);
             order_form
                 .filter(|order_form| order_form.home == home)
                 .cloned()

@@ -19,7 +19,7 @@ pub(crate) type Ranking = Vec<NodeId>;
 /// Places shards on nodes with a consistent-hash ring.
 #[derive(Clone, Debug)]
 pub(crate) struct Placement {
-    shards: u32,
+    shard_count: u32,
     nodes: Vec<NodeId>,
     /// The first `initial_node_count` entries of `nodes` hold shards from the start. The remaining nodes are *spares*,
     /// which join the cluster later.
@@ -29,17 +29,17 @@ pub(crate) struct Placement {
 impl Placement {
     /// Creates a placement. The last `spare_count` entries of `nodes` are spares. The count is capped, so that at least
     /// one node holds shards from the start.
-    pub(crate) fn new(shards: u32, nodes: &[NodeId], spares: usize) -> Self {
+    pub(crate) fn new(shard_count: u32, nodes: &[NodeId], spare_count: usize) -> Self {
         Self {
-            shards,
+            shard_count,
             nodes: nodes.to_vec(),
-            initial_node_count: nodes.len().saturating_sub(spares).max(1),
+            initial_node_count: nodes.len().saturating_sub(spare_count).max(1),
         }
     }
 
     /// Returns the number of shards.
     pub(crate) fn shard_count(&self) -> u32 {
-        self.shards
+        self.shard_count
     }
 
     /// Returns the nodes that are not spares.
@@ -95,7 +95,7 @@ impl Placement {
             let owners = owners.iter().map(|owner| members[*owner as usize].clone());
             (shard, owners.collect())
         };
-        (0..self.shards).map(ranking).collect()
+        (0..self.shard_count).map(ranking).collect()
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) trait Replicas: 'static {
 
     /// Passes the local state of a shard to a closure, and returns the closure's result. Returns `None` if this node
     /// does not hold a replica.
-    fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T>;
+    fn view<T>(&self, shard: ShardId, inspect: impl FnOnce(&Shard) -> T) -> Option<T>;
 
     /// Looks up an order by its ID in the local replica of `shard`. That shard must be the order's *home shard*, which
     /// records whether the order was accepted.
@@ -36,8 +36,8 @@ pub(crate) trait Replicas: 'static {
     ///
     /// Returns a `timeout` error if this node does not hold a replica of the shard. Returns a `crash` error if this
     /// node cannot read its disk.
-    fn order(&self, shard: ShardId, order: &str) -> Result<Option<Order>> {
-        let order = self.view(shard, |shard| shard.order(order).cloned());
+    fn order(&self, shard: ShardId, order_id: &str) -> Result<Option<Order>> {
+        let order = self.view(shard, |shard| shard.order(order_id).cloned());
         order.ok_or_else(no_replica_error)
     }
 

@@ -25,7 +25,7 @@ impl Ring {
         let mut points = Vec::new();
         for (member, name) in (0..).zip(names) {
             let name = name.as_ref();
-            points.extend((0..POINTS).map(|point| (hash(&format!("{name}#{point}")), member)));
+            points.extend((0..POINTS).map(|index| (hash(&format!("{name}#{index}")), member)));
         }
         points.sort_unstable();
         Self { points }
@@ -74,7 +74,7 @@ fn hash(key: &str) -> u64 {
 mod tests {
     use super::*;
 
-    const KEYS: u32 = 20_000;
+    const KEY_COUNT: u32 = 20_000;
 
     fn ring(member_count: u32) -> Ring {
         Ring::new((0..member_count).map(|member| format!("n{member}")))
@@ -85,7 +85,7 @@ mod tests {
         for member_count in [3, 5, 8] {
             let (before, after) = (ring(member_count), ring(member_count + 1));
             let mut moved_count = 0;
-            for key in (0..KEYS).map(|key| format!("key{key}")) {
+            for key in (0..KEY_COUNT).map(|key| format!("key{key}")) {
                 let owner = after.owner(&key);
                 if owner != before.owner(&key) {
                     assert_eq!(owner, member_count, "a key moved between old members");
@@ -93,7 +93,9 @@ mod tests {
                 }
             }
             // The new member should take about `1 / (member_count + 1)` of the keys. Allow 50% more.
-            assert!(f64::from(moved_count) <= 1.5 / f64::from(member_count + 1) * f64::from(KEYS));
+            assert!(
+                f64::from(moved_count) <= 1.5 / f64::from(member_count + 1) * f64::from(KEY_COUNT)
+            );
         }
     }
 
@@ -113,10 +115,10 @@ mod tests {
     fn five_members_are_balanced_within_15_percent() {
         let ring = ring(5);
         let mut key_counts = [0_u32; 5];
-        for key in 0..KEYS {
+        for key in 0..KEY_COUNT {
             key_counts[ring.owner(&format!("key{key}")) as usize] += 1;
         }
-        let mean = f64::from(KEYS) / 5.0;
+        let mean = f64::from(KEY_COUNT) / 5.0;
         for key_count in key_counts {
             assert!(
                 (f64::from(key_count) / mean - 1.0).abs() <= 0.15,

@@ -137,9 +137,9 @@ fn idle_message_count(shards: u32) -> usize {
         .record_all_messages()
         .run(load().time_limit(secs(5)));
     run.assert_valid();
-    let origin = run.journal().origin();
+    let start_time = run.journal().origin();
     let send_events = run.journal().events().iter().filter(|event| {
-        let elapsed = event.time.saturating_sub(origin);
+        let elapsed = event.time.saturating_sub(start_time);
         event.kind == EventKind::Send && secs(9) < elapsed && elapsed < secs(14)
     });
     send_events.count()

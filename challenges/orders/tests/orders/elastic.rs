@@ -12,7 +12,7 @@ use orders::Options;
 
 use crate::cluster::{Strategy, cluster, cluster_with_size, load};
 
-/// The cluster size in `run`. Five nodes hold the shards initially, and two spares join later.
+/// The cluster size in `run_with_kills`. Five nodes hold the shards initially, and two spares join later.
 const NODES: usize = 7;
 
 /// The time at which the load ends. Killed nodes restart at this time, because the workload's final reads query every
@@ -25,7 +25,7 @@ const KILLS: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
 
 /// Runs a cluster and kills the nodes listed in `KILLS`. An unresponsive node is replaced after `replace_after`. If
 /// `replace_after` is `None`, no node is replaced.
-fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
+fn run_with_kills(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
     let options = Options {
         spares: 2,
         replace_after,
@@ -82,7 +82,7 @@ impl OperationStats {
 #[test]
 fn successively_killed_nodes_are_replaced() {
     for_seeds(2, |seed| {
-        let run = run(seed, Some(secs(2)));
+        let run = run_with_kills(seed, Some(secs(2)));
         run.assert_valid();
         assert_eq!(run.kills(), KILLS.len());
         let stats = OperationStats::on_surviving_nodes(&run, &KILLS, Duration::ZERO);
@@ -100,7 +100,7 @@ fn successively_killed_nodes_are_replaced() {
 /// than 5% of the operations after the second kill do not succeed.
 #[test]
 fn second_failure_makes_shards_unavailable_without_replacement() {
-    let run = run(eddy_bench::seed::Seed(1), None);
+    let run = run_with_kills(eddy_bench::seed::Seed(1), None);
     run.assert_safe();
     let stats = OperationStats::on_surviving_nodes(&run, &KILLS, KILLS[1].1 + secs(3));
     eprintln!("{stats:?}");

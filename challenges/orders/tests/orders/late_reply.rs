@@ -16,7 +16,7 @@ fn next_matching_message(node: &mut ControlledNode, is_wanted: impl Fn(&Value) -
         .expect("the node sends such a message")
 }
 
-fn reply(request: &Value, answer: Value) -> Value {
+fn reply_to(request: &Value, answer: Value) -> Value {
     json!({"type": "primary_ok", "in_reply_to": request["msg_id"], "answer": answer})
 }
 
@@ -42,18 +42,18 @@ fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
 
     // Once n1 has the state, it takes over as primary, because the Bully algorithm elects the node with the highest ID.
     // It then acknowledges a restock of 5 units.
-    n1.send("n0", reply(&first_copy_request, state.clone()));
+    n1.send("n0", reply_to(&first_copy_request, state.clone()));
     n1.run_for(ms(5));
     n1.send(
         "c1",
         json!({"type": "restock", "msg_id": 1, "restock": "r1", "product": "p", "quantity": 5}),
     );
     let replication_request = next_matching_message(&mut n1, |body| body["primary"] == "execute");
-    n1.send("n0", reply(&replication_request, json!("executed")));
+    n1.send("n0", reply_to(&replication_request, json!("executed")));
     next_matching_message(&mut n1, |body| body["type"] == "restock_ok");
 
     // The late reply carries the state from before the restock. It must not overwrite n1's newer state.
-    n1.send("n0", reply(&second_copy_request, state));
+    n1.send("n0", reply_to(&second_copy_request, state));
     n1.send("c1", json!({"type": "stock", "msg_id": 2, "product": "p"}));
     assert_eq!(
         next_matching_message(&mut n1, |body| body["type"] == "stock_ok")["stock"],

@@ -29,7 +29,7 @@ fn fault_free_cluster_serves_nearly_all_requests() {
 }
 
 #[test]
-fn partitions_preserve_stock_and_orders() {
+fn stock_and_orders_survive_partitions() {
     for_seeds(2, |seed| {
         let run = run_with_faults(seed, Partition::any());
         assert!(run.net().dropped > 0, "no message was dropped");
@@ -37,7 +37,7 @@ fn partitions_preserve_stock_and_orders() {
 }
 
 #[test]
-fn kills_preserve_stock_and_orders() {
+fn stock_and_orders_survive_kills() {
     for_seeds(2, |seed| {
         let run = run_with_faults(seed, Kill::one());
         assert!(run.kills() > 0, "no node was killed");
@@ -45,7 +45,7 @@ fn kills_preserve_stock_and_orders() {
 }
 
 #[test]
-fn pauses_preserve_stock_and_orders() {
+fn stock_and_orders_survive_pauses() {
     for_seeds(2, |seed| {
         let run = run_with_faults(seed, Pause::one());
         assert!(run.pauses() > 0, "no node was paused");
@@ -53,7 +53,7 @@ fn pauses_preserve_stock_and_orders() {
 }
 
 #[test]
-fn lost_and_duplicated_messages_preserve_stock_and_orders() {
+fn stock_and_orders_survive_lost_and_duplicated_messages() {
     for_seeds(2, |seed| {
         let run = cluster(seed, Strategy::Sharded, Options::default())
             .nemesis(Loss::of(0.2).every(secs(2)))

@@ -46,7 +46,7 @@ fn assert_contains(anomalies: &BTreeSet<String>, kinds: &[&str]) {
 }
 
 #[test]
-fn first_four_steps_are_valid_without_faults() {
+fn first_four_lesson_steps_are_valid_without_faults() {
     for strategy in [
         Strategy::OneNode,
         Strategy::Bully,
@@ -60,7 +60,7 @@ fn first_four_steps_are_valid_without_faults() {
 }
 
 #[test]
-fn one_node_strategy_loses_availability_and_orders_in_a_crash() {
+fn crash_makes_one_node_strategy_unavailable_and_loses_orders() {
     let run = cluster(1, Strategy::OneNode, Options::default())
         .nemesis(Kill::of(Target::Node(0)).between(secs(3), secs(7)))
         .run(load());
@@ -139,7 +139,7 @@ fn one_log_strategy_sends_nearly_all_messages_through_one_node() {
 /// without faults. If one shard is out of stock, the order is rejected, but the other shards still sell their parts of
 /// that order.
 #[test]
-fn parts_strategy_sells_partial_orders() {
+fn parts_strategy_sells_items_of_rejected_orders() {
     let run = cluster(1, Strategy::Parts, Options::default()).run(load());
     assert_contains(&anomalies(&run), &["leak"]);
     eprintln!("{}", run.results().explanation().unwrap_or_default());
@@ -167,8 +167,10 @@ fn competing_orders_can_both_be_rejected() {
             .run(load().rate(0.01).time_limit(secs(4)));
         let table = run.message_table();
         let bodies = table.rows.iter().map(|row| table.body(row));
-        let answers = bodies.filter(|body| body.contains("order_ok"));
-        answers.filter(|body| body.contains("rejected")).count()
+        let order_replies = bodies.filter(|body| body.contains("order_ok"));
+        order_replies
+            .filter(|body| body.contains("rejected"))
+            .count()
     };
     assert!((0..10).any(|seed| count_rejections(seed) == 2));
 }

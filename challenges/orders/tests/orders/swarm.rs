@@ -59,7 +59,7 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
 }
 
 #[test]
-fn random_faults_preserve_stock_and_orders() {
+fn stock_and_orders_stay_consistent_under_random_faults() {
     swarm().for_each(10, |config| {
         let run = run(config, Strategy::Sharded);
         // Frequent kills (two per second) can keep a two-node cluster from completing any sale. Such a run has nothing

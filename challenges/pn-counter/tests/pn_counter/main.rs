@@ -112,13 +112,14 @@ fn paused_node_catches_up() {
 /// A node replicates its adds once per `ROUND`. A kill may therefore lose the adds that the node has accepted since it
 /// last replicated. Every earlier add is counted exactly once, even if the node accepts more adds after its restart.
 #[test]
-fn kill_loses_only_adds_that_were_not_yet_replicated() {
+fn only_unreplicated_adds_are_lost_when_a_node_is_killed() {
     for_each_seed(|seed| {
         let run = cluster(seed)
             .nemesis(Kill::one().between(secs(8), secs(9)))
             .run(load());
         assert!(run.failure().is_none(), "{:?}", run.failure());
-        assert_kill_loses_only_recent_adds(&run, ROUND + ms(50));
+        let margin = ms(50);
+        assert_kill_loses_only_recent_adds(&run, ROUND + margin);
     });
 }
 

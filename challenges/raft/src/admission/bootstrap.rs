@@ -78,10 +78,15 @@ impl<P> Bootstrap<P> {
     /// got its current disk.
     ///
     /// `now` is the uptime of the local server, and `server_uptime` is the uptime of `server`.
-    pub(super) fn record_empty_report(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
+    pub(super) fn record_empty_report(
+        &mut self,
+        now: Duration,
+        server: &NodeId,
+        server_uptime: Duration,
+    ) {
         let report = EmptyReport {
             received_at: now,
-            started_together: now.abs_diff(uptime) < self.start_window(),
+            started_together: now.abs_diff(server_uptime) < self.start_window(),
         };
         self.empty_reports.insert(server.clone(), report);
     }

@@ -347,10 +347,10 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Returns the response to a roll call from `caller`, whose current disk is `disk`.
-    fn roll_call_response(&self, server: &S, caller: &NodeId, disk: DiskId) -> Note {
+    /// Returns the response to a roll call from `sender`, whose current disk is `sender_disk`.
+    fn roll_call_response(&self, server: &S, sender: &NodeId, sender_disk: DiskId) -> Note {
         let report = match &self.state.status {
-            Status::Member { founders, .. } if founders.get(caller) == Some(&disk) => {
+            Status::Member { founders, .. } if founders.get(sender) == Some(&sender_disk) => {
                 return Note::Founders(founders.clone());
             }
             Status::Member { floor, .. } => {
@@ -363,7 +363,7 @@ impl<S: Participant> Admission<S> {
             Status::New | Status::Recovering => None,
         };
         Note::Present {
-            caller: disk,
+            caller: sender_disk,
             report,
         }
     }

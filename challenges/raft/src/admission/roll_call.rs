@@ -110,7 +110,7 @@ impl RollCall {
             return None;
         }
 
-        let (term, first_vote) = if has_quorum_and_leader && !voters.contains(id) {
+        let (rejoin_term, first_voting_term) = if has_quorum_and_leader && !voters.contains(id) {
             // This server is not a voter in the leader's committed configuration, so its vote cannot help any candidate
             // win.
             (term, term + 1)
@@ -123,12 +123,16 @@ impl RollCall {
             // the current term, which avoids an election.
             return None;
         };
-        let log = self
+        let best_log_end = self
             .reports()
             .map(|report| report.log)
             .max()
             .unwrap_or_default();
-        Some((term, Floor { first_vote, log }))
+        let floor = Floor {
+            first_vote: first_voting_term,
+            log: best_log_end,
+        };
+        Some((rejoin_term, floor))
     }
 
     fn reports(&self) -> impl Iterator<Item = &Report> {

@@ -84,9 +84,9 @@ impl Disks {
     }
 
     /// Simulates damage to a node's disk, by letting a closure modify the durable bytes.
-    pub fn damage(&self, node: &str, damage: impl FnOnce(&mut Vec<u8>)) {
+    pub fn damage(&self, node: &str, modify: impl FnOnce(&mut Vec<u8>)) {
         if let Some(contents) = self.disks.borrow().get(node) {
-            damage(&mut contents.borrow_mut().durable_bytes);
+            modify(&mut contents.borrow_mut().durable_bytes);
         }
     }
 }

@@ -192,7 +192,7 @@ impl<C: Command> Raft<C> {
         seed: u64,
         persistent: Persistent<C>,
     ) -> Self {
-        let is_new = persistent.current_term == 0;
+        let is_new_server = persistent.current_term == 0;
         let last_included_index = persistent.log.last_included_index();
         let mut raft = Self {
             initial_voters: initial_voters.into(),
@@ -223,7 +223,7 @@ impl<C: Command> Raft<C> {
         raft.adopt_configuration();
         raft.output.snapshot = raft.persistent.snapshot.clone();
         raft.reset_election_deadline();
-        if is_new && initial_voters.first() == Some(&raft.id) {
+        if is_new_server && initial_voters.first() == Some(&raft.id) {
             // A new cluster has no leader to disrupt, so the first of `initial_voters` can start an election early.
             raft.election_deadline = raft.config.election_timeout.start / 2;
         }

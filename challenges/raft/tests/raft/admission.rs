@@ -16,7 +16,7 @@ const THREE_SERVERS: &[usize] = &[0, 1, 2];
 const FIVE_SERVERS: &[usize] = &[0, 1, 2, 3, 4];
 
 /// Returns a cluster in which server 0 is the leader and every server has applied command `a`.
-fn started_cluster(servers: &[usize]) -> TimedCluster {
+fn running_cluster(servers: &[usize]) -> TimedCluster {
     let mut sim = TimedCluster::new(servers.len(), Config::default());
     sim.run(300, servers);
     sim.write("a");
@@ -77,7 +77,7 @@ fn founder_is_admitted_despite_missing_the_first_election() {
 #[test]
 fn follower_recovers_from_disk_loss_without_an_election() {
     for servers in [THREE_SERVERS, FIVE_SERVERS] {
-        let mut sim = started_cluster(servers);
+        let mut sim = running_cluster(servers);
         sim.replace_disk(2);
         sim.run(400, servers);
         sim.assert_applied(servers, &["a"]);
@@ -88,7 +88,7 @@ fn follower_recovers_from_disk_loss_without_an_election() {
 #[test]
 fn cluster_survives_rolling_disk_replacement() {
     for servers in [&[0, 1], THREE_SERVERS, FIVE_SERVERS] {
-        let mut sim = started_cluster(servers);
+        let mut sim = running_cluster(servers);
         for &i in servers {
             sim.replace_disk(i);
             sim.run(3000, servers);
@@ -99,7 +99,7 @@ fn cluster_survives_rolling_disk_replacement() {
 
 #[test]
 fn election_waits_for_the_only_up_to_date_server() {
-    let mut sim = started_cluster(THREE_SERVERS);
+    let mut sim = running_cluster(THREE_SERVERS);
     sim.write("b");
     sim.run(200, &[0, 1]);
     sim.replace_disk(1);
@@ -113,7 +113,7 @@ fn election_waits_for_the_only_up_to_date_server() {
 /// Server 1 must not vote for server 2, which lacks the committed command `b`.
 #[test]
 fn readmitted_server_does_not_vote_for_a_stale_candidate() {
-    let mut sim = started_cluster(THREE_SERVERS);
+    let mut sim = running_cluster(THREE_SERVERS);
     sim.write("b");
     sim.run(200, &[0, 1]);
     sim.replace_disk(1);
@@ -134,7 +134,7 @@ fn readmitted_server_does_not_vote_for_a_stale_candidate() {
 
 #[test]
 fn five_server_cluster_recovers_from_disk_loss_while_one_server_is_down() {
-    let mut sim = started_cluster(FIVE_SERVERS);
+    let mut sim = running_cluster(FIVE_SERVERS);
     sim.replace_disk(3);
     sim.run(2000, &[0, 1, 2, 3]);
     sim.assert_applied(&[3], &["a"]);
@@ -149,7 +149,7 @@ fn five_server_cluster_recovers_from_disk_loss_while_one_server_is_down() {
 /// acknowledge `b`, because server 4 can still win the election and would then overwrite `b`.
 #[test]
 fn server_that_forgot_its_vote_does_not_help_the_old_leader_commit() {
-    let mut sim = started_cluster(FIVE_SERVERS);
+    let mut sim = running_cluster(FIVE_SERVERS);
     let mut delayed_messages = Vec::new();
     sim.run(10, &[]);
     for i in [1, 3] {
@@ -186,7 +186,7 @@ fn server_that_forgot_its_vote_does_not_help_the_old_leader_commit() {
 
 #[test]
 fn two_empty_servers_get_their_data_back_from_the_third() {
-    let mut sim = started_cluster(THREE_SERVERS);
+    let mut sim = running_cluster(THREE_SERVERS);
     sim.replace_disk(0);
     sim.replace_disk(1);
     sim.run(3000, THREE_SERVERS);
@@ -196,7 +196,7 @@ fn two_empty_servers_get_their_data_back_from_the_third() {
 /// Server 2 has been cut off from the beginning, so its disk is still empty. When server 1 loses its disk, the two
 /// empty servers form a quorum. They still must not bootstrap, because server 0 has data.
 #[test]
-fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
+fn quorum_of_empty_servers_does_not_bootstrap_a_second_cluster() {
     for server_1_reaches_leader in [false, true] {
         let mut sim = TimedCluster::new(3, Config::default());
         while sim.leader().is_none() {
@@ -220,7 +220,7 @@ fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
 /// server 2 is unreachable, and server 1 starts two seconds after server 0. The two servers must therefore wait until
 /// they are restarted together.
 #[test]
-fn staggered_quorum_logs_a_warning_and_bootstraps_once_restarted_together() {
+fn staggered_servers_warn_and_bootstrap_only_after_restarting_together() {
     let mut sim = TimedCluster::new(3, Config::default());
     sim.run(2000, &[0]);
     sim.replace_disk(1);

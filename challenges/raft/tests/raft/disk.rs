@@ -67,7 +67,7 @@ fn reopen(disks: &Disks) -> Result<Recovered<Op>, Error> {
 /// The boot number (`wal.boot()`) counts how many times the server has started. `remark` is a warning that is set only
 /// if recovery truncated a torn frame.
 #[test]
-fn written_records_are_recovered_with_the_next_boot_number() {
+fn recovery_restores_records_and_increments_the_boot_number() {
     let disks = Disks::default();
     write_log(&disks);
     let Recovered {
@@ -224,7 +224,7 @@ fn appending_works_after_the_log_is_rewritten_with_a_snapshot() {
 /// Recovery normally treats a damaged last frame as a torn write. But `rewrite`, which replaces the whole log with one
 /// frame, is atomic. Damage to that frame must therefore be corruption.
 #[test]
-fn corrupt_snapshot_in_the_last_frame_is_rejected() {
+fn corruption_in_a_rewritten_last_frame_is_rejected() {
     let disks = Disks::default();
     let mut wal = reopen(&disks).expect("an empty disk").wal;
     block_on(wal.rewrite(vec![vote(2)])).expect("an in-memory write succeeds");

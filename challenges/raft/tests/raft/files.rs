@@ -99,9 +99,9 @@ fn torn_unsynced_frame_is_dropped() {
         drop(wal);
         let log_after = dir.read("raft.log");
         for kept_bytes in log_before.len()..log_after.len() {
-            for length in [kept_bytes, log_after.len()] {
+            for file_length in [kept_bytes, log_after.len()] {
                 let mut torn_log = log_after[..kept_bytes].to_vec();
-                torn_log.resize(length, 0);
+                torn_log.resize(file_length, 0);
                 dir.write("raft.log", &torn_log);
                 dir.write("raft.synced", &old_synced_length);
                 let (_, records) = dir.recover().expect("a torn write is not damage");
@@ -122,16 +122,19 @@ fn log_is_recoverable_after_a_crash_during_rewrite() {
         let dir = TestDir::new();
         let (mut wal, _) = dir.recover().expect("a new directory");
         block_on(wal.write(old_records.clone())).expect("it is writable");
-        let log = dir.read("raft.log");
+        let old_log = dir.read("raft.log");
         fs::remove_file(dir.path("raft.log")).expect("the file exists");
         fs::create_dir(dir.path("raft.log")).expect("it is writable");
         block_on(wal.rewrite(new_records.clone())).expect_err("a file cannot replace a directory");
         drop(wal);
         fs::remove_dir(dir.path("raft.log")).expect("the directory exists");
-        let old_synced_length = dir.read("raft.synced");
-        for (log, records) in [(log, &old_records), (dir.read("raft.new"), &new_records)] {
+        let synced_length_at_crash = dir.read("raft.synced");
+        for (log, records) in [
+            (old_log, &old_records),
+            (dir.read("raft.new"), &new_records),
+        ] {
             dir.write("raft.log", &log);
-            dir.write("raft.synced", &old_synced_length);
+            dir.write("raft.synced", &synced_length_at_crash);
             assert_eq!(dir.recover().expect("a crash is not damage").1, *records);
         }
     }

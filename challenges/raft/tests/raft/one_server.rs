@@ -151,7 +151,7 @@ fn follower_does_not_reply_until_the_new_term_is_durable() {
 /// `n1` has acknowledged entry 1. The leader then receives an older, delayed reply, which claims that the log of `n1`
 /// is empty.
 #[test]
-fn leader_does_not_resend_acked_entries_after_a_late_conflict() {
+fn leader_does_not_resend_acked_entries_after_a_stale_rejection() {
     let mut leader = Server::leader(3);
     leader.receive("n1", 2, reply(Appended::Matched(1)));
     let empty_log_conflict = Appended::Conflict {
@@ -176,7 +176,7 @@ fn leader_does_not_resend_acked_entries_after_a_late_conflict() {
 
 /// `n4` forwards a command to the leader. The leader must notify `n4` as soon as the command is committed.
 #[test]
-fn forwarding_follower_is_notified_of_commit_immediately() {
+fn follower_learns_at_once_that_its_forwarded_command_is_committed() {
     let mut leader = Server::leader(0);
     let commands = vec![Op("x".to_owned())];
     leader.receive("n4", 2, Rpc::Propose { commands });

@@ -15,7 +15,7 @@ fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 /// The test starts from a directory that an earlier release wrote. The Raft log in that directory contains a
 /// transaction that appends element 10 to list 1.
 #[test]
-fn corruption_never_loses_appends_in_a_legacy_directory() {
+fn corrupted_legacy_directory_never_loses_appends_silently() {
     let dir = DataDir::from_earlier_release(make_node);
     let append = json!({"type": "txn", "txn": [["append", 1, 20]]});
     dir.run_requests(&[append]).expect("the node starts");

@@ -41,7 +41,9 @@ const MAX_RECOVERY_TIME: Duration = secs(2);
 /// Duration of a run.
 const TIME_LIMIT: Duration = secs(20);
 
-fn raft_nodes(disks: &Disks) -> impl Fn(&Context) -> glomers::Result<RaftNode> + Clone + use<> {
+fn raft_node_factory(
+    disks: &Disks,
+) -> impl Fn(&Context) -> glomers::Result<RaftNode> + Clone + use<> {
     let disks = disks.clone();
     move |cx: &Context| {
         let disk = disks.open(cx.id(), &mut cx.rng());
@@ -85,7 +87,7 @@ fn completions_since(run: &Run, start_time: Duration) -> impl Iterator<Item = &O
 /// Runs five Raft nodes under faults. Asserts that the history is valid and that the cluster recovers.
 fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     let simulation = Simulation::new(seed)
-        .nodes(5, raft_nodes(&Disks::new(ms(2))))
+        .nodes(5, raft_node_factory(&Disks::new(ms(2))))
         .latency(Latency::exponential(ms(10)));
     let simulation = faults.into_iter().fold(simulation, Simulation::nemesis);
     let run = simulation.run(load().concurrency(10).fault_free_tail(FAULT_FREE_TAIL));
@@ -106,10 +108,10 @@ fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
 
 /// Uses the standard options for this workload: two nodes and no latency.
 #[test]
-fn raft_transaction_on_two_nodes_takes_at_most_three_messages() {
+fn two_raft_nodes_average_at_most_three_messages_per_transaction() {
     for_each_seed(|seed| {
-        let nodes = raft_nodes(&Disks::default());
-        let run = Simulation::new(seed).nodes(2, nodes).run(load());
+        let make_node = raft_node_factory(&Disks::default());
+        let run = Simulation::new(seed).nodes(2, make_node).run(load());
         print_metrics("log, 2 nodes", &run);
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
@@ -119,10 +121,10 @@ fn raft_transaction_on_two_nodes_takes_at_most_three_messages() {
 }
 
 #[test]
-fn raft_transaction_on_five_nodes_takes_at_most_ten_messages() {
+fn five_raft_nodes_average_at_most_ten_messages_per_transaction() {
     for_each_seed(|seed| {
-        let nodes = raft_nodes(&Disks::default());
-        let run = Simulation::new(seed).nodes(5, nodes).run(load());
+        let make_node = raft_node_factory(&Disks::default());
+        let run = Simulation::new(seed).nodes(5, make_node).run(load());
         print_metrics("log, 5 nodes", &run);
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
@@ -132,7 +134,7 @@ fn raft_transaction_on_five_nodes_takes_at_most_ten_messages() {
 
 /// Root-pointer nodes exchange messages with lin-kv, but not with each other.
 #[test]
-fn root_pointer_transaction_on_two_nodes_takes_at_most_ten_messages() {
+fn two_root_pointer_nodes_average_at_most_ten_messages_per_transaction() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(2, root_pointer_node)
@@ -232,7 +234,7 @@ fn combined_faults_preserve_strict_serializability() {
 fn same_seed_gives_same_messages() {
     let run = |seed: u64| {
         Simulation::new(seed)
-            .nodes(3, raft_nodes(&Disks::new(ms(2))))
+            .nodes(3, raft_node_factory(&Disks::new(ms(2))))
             .latency(Latency::exponential(ms(5)))
             .nemesis(Kill::one().every(secs(2)))
             .record_all_messages()

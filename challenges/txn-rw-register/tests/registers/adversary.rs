@@ -21,10 +21,10 @@ fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-fn run_step(config: &Configuration, step: Variant) -> Run {
+fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
         .run(config.load_like(txn_load("read-committed")))
 }
 
@@ -44,23 +44,23 @@ fn rounds_strategy_is_read_atomic() {
 
 #[test]
 fn simple_strategy_is_read_atomic() {
-    assert_stays_read_atomic(|config| run_step(config, Variant::Simple));
+    assert_stays_read_atomic(|config| run_strategy(config, Variant::Simple));
 }
 
 #[test]
 fn clocks_strategy_is_read_atomic() {
-    assert_stays_read_atomic(|config| run_step(config, Variant::Clocks));
+    assert_stays_read_atomic(|config| run_strategy(config, Variant::Clocks));
 }
 
 #[test]
 fn counters_strategy_is_read_atomic() {
-    assert_stays_read_atomic(|config| run_step(config, Variant::Counters));
+    assert_stays_read_atomic(|config| run_strategy(config, Variant::Counters));
 }
 
 #[test]
 fn adversary_finds_divergence_in_write_sets_strategy() {
     assert_finds(swarm(), |config| {
-        let run = run_step(config, Variant::WriteSets);
+        let run = run_strategy(config, Variant::WriteSets);
         assert!(run.failure().is_none(), "{:?}", run.failure());
         // `final_state` returns an error if the final reads disagree.
         final_state(&Transactions::from_history(run.history())).is_err()

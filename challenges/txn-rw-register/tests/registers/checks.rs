@@ -191,19 +191,19 @@ mod tests {
     }
 
     #[test]
-    fn newer_value_is_not_a_fractured_read() {
+    fn read_is_fractured_only_if_it_sees_an_older_value() {
         let writer = txn(&[(3, Some(7))], &[(1, 10), (2, 10), (3, 10)]);
         let other = txn(&[], &[(2, 20), (3, 7)]);
-        let count_fractures = |reads: &[_]| {
+        let count_fractured_reads = |reads: &[_]| {
             let reader = txn(reads, &[]);
             let all = vec![writer.clone(), other.clone(), reader];
             find_fractured_reads(&Transactions::new(all)).len()
         };
-        assert_eq!(count_fractures(&[(1, Some(10)), (2, None)]), 1);
-        assert_eq!(count_fractures(&[(1, Some(10)), (3, Some(7))]), 1);
-        assert_eq!(count_fractures(&[(1, Some(10)), (2, Some(10))]), 0);
+        assert_eq!(count_fractured_reads(&[(1, Some(10)), (2, None)]), 1);
+        assert_eq!(count_fractured_reads(&[(1, Some(10)), (3, Some(7))]), 1);
+        assert_eq!(count_fractured_reads(&[(1, Some(10)), (2, Some(10))]), 0);
         // This read is not fractured, because value 20 may have been written after value 10.
-        assert_eq!(count_fractures(&[(1, Some(10)), (2, Some(20))]), 0);
+        assert_eq!(count_fractured_reads(&[(1, Some(10)), (2, Some(20))]), 0);
     }
 
     #[test]

@@ -18,7 +18,7 @@ use crate::transaction::Transactions;
 /// transaction would have to write the same register twice. No transaction here does that, so the checker accepts the
 /// run. Only `find_fractured_reads` reports the anomaly.
 #[test]
-fn partial_transactions_are_detected() {
+fn partially_visible_transactions_are_detected() {
     for_each_seed(|seed| {
         let writing_txn =
             |value| format!("txn [[:r 0 nil] [:r 1 nil] [:w 0 {value}] [:w 1 {value}]]");

@@ -65,7 +65,7 @@ fn assert_totally_available(run: &Run) {
 }
 
 /// Asserts isolation but not availability, because a paused or killed node cannot reply to transactions.
-fn assert_isolated(run: &Run) {
+fn assert_isolation_holds(run: &Run) {
     assert_read_atomic(run);
 }
 
@@ -130,7 +130,7 @@ fn duplicated_and_reordered_messages_are_tolerated() {
 #[test]
 fn pauses_do_not_affect_isolation() {
     let schedules = || vec![Pause::one().every(secs(2))];
-    run_with_faults(schedules, |run| run.pauses() > 2, assert_isolated);
+    run_with_faults(schedules, |run| run.pauses() > 2, assert_isolation_holds);
 }
 
 /// A killed node loses the transactions that it has not replicated yet. Each of those transactions is lost as a whole,
@@ -139,7 +139,7 @@ fn pauses_do_not_affect_isolation() {
 #[test]
 fn nodes_converge_after_kills() {
     let schedules = || vec![Kill::one().every(secs(2))];
-    run_with_faults(schedules, |run| run.kills() > 2, assert_isolated);
+    run_with_faults(schedules, |run| run.kills() > 2, assert_isolation_holds);
 }
 
 /// All nodes agree on the order of transactions even if their clocks differ. With skewed clocks, however, an earlier
@@ -180,5 +180,5 @@ fn combined_faults_do_not_affect_isolation() {
         let network_fault_counts = [net.dropped, net.lost, net.duplicated, net.delayed];
         network_fault_counts.iter().all(|count| *count > 0) && run.kills() > 0 && run.pauses() > 0
     };
-    run_with_faults(schedules, faults_occurred, assert_isolated);
+    run_with_faults(schedules, faults_occurred, assert_isolation_holds);
 }

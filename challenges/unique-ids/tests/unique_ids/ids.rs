@@ -188,7 +188,7 @@ proptest! {
             for node in ["n0", "n1", "n2"] {
                 nodes.push(TestNode::start(node, seed).await);
             }
-            let mut seeds = seed + 1..;
+            let mut restart_seeds = seed + 1..;
             let mut ids = BTreeSet::new();
             for (node, action) in schedule {
                 match action {
@@ -197,7 +197,7 @@ proptest! {
                         assert!(ids.insert(id), "an id was issued twice");
                     }
                     Action::Restart => {
-                        let seed = seeds.next().expect("the range is unbounded");
+                        let seed = restart_seeds.next().expect("the range is unbounded");
                         let name = nodes[node].node_id.clone();
                         std::mem::replace(&mut nodes[node], TestNode::start(&name, seed).await).kill();
                     }

@@ -24,8 +24,8 @@ impl Cluster<i64> {
                 let item = self.published_at.len() as i64 + 1;
                 self.publish(node, item);
             }
-            let elapsed = self.now - self.start + Duration::from_millis(20);
-            self.run_until(elapsed);
+            let next_publish_time = self.now - self.start + Duration::from_millis(20);
+            self.run_until(next_publish_time);
         }
     }
 

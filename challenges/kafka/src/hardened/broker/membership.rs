@@ -315,15 +315,17 @@ impl Broker {
         let Some(silent_since) = silent_members.map(acked_at).max() else {
             return true;
         };
-        let has_replied = |node: usize| {
+        let has_replied_recently = |node: usize| {
             node == self.me.node || self.links[node].acked_at() > silent_since + DEAD_AFTER / 2
         };
         let node_count = self.links.len();
-        let reaches_majority =
-            (0..node_count).filter(|node| has_replied(*node)).count() > node_count / 2;
+        let reaches_majority = (0..node_count)
+            .filter(|node| has_replied_recently(*node))
+            .count()
+            > node_count / 2;
         live_members
             .into_iter()
-            .all(|member| has_replied(member.node))
+            .all(|member| has_replied_recently(member.node))
             && (reaches_majority || now >= silent_since + MINORITY_DELAY)
     }
 

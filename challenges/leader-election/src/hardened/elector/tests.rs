@@ -130,17 +130,17 @@ fn voter_grants_its_vote_to_one_candidate_per_term() {
 }
 
 #[test]
-fn vote_is_persisted_together_with_its_reply() {
+fn one_output_contains_both_the_vote_and_the_reply() {
     let mut voter = elector(0, (0, None), ms(0));
     voter.step(ms(5), &node(1), packet(4, Message::Vote));
     let output = voter.output();
-    // One output contains both the vote to persist and the reply to send.
+    // `output.vote` holds the term and the vote to persist.
     assert_eq!(output.vote, Some((4, Some(node(1)))));
     assert_eq!(output.messages.len(), 1);
 }
 
 #[test]
-fn restarted_voter_waits_full_promise_duration() {
+fn restarted_node_withholds_its_vote_for_the_duration_of_a_promise() {
     let promise = Timing::default().promise;
     let mut restarted_node = elector(1, (3, None), ms(100));
     restarted_node.step(

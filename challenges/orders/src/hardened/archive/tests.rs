@@ -131,7 +131,7 @@ fn unreferenced_segment_is_discarded_after_a_crash() {
 }
 
 #[test]
-fn segment_count_and_lookup_reads_are_bounded() {
+fn segment_count_and_reads_per_lookup_are_bounded() {
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("an empty archive opens");
     for batch in 0..200 {
@@ -162,7 +162,7 @@ fn corrupt_record_is_reported_as_an_error() {
 }
 
 #[test]
-fn open_detects_every_bit_flip() {
+fn opening_an_archive_detects_every_bit_flip() {
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("an empty archive opens");
     // A segment has one hash bucket per 16 records, so 17 records give it two buckets.

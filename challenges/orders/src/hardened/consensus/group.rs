@@ -16,7 +16,7 @@ use std::time::Duration;
 use glomers::NodeId;
 use raft::{
     Admission, AdmissionState, Envelope, Index, Outbound, Output as Work, Packet, Raft, ReadId,
-    Record, Rpc, Status, Term,
+    Record as LogRecord, Rpc, Status, Term,
 };
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
@@ -313,7 +313,10 @@ impl Group {
     /// Normally, this method evicts the shard's idle records, and replaces the applied entries with a new snapshot. The
     /// caller must already have archived those idle records. If `must_keep_snapshot` is true and a snapshot exists,
     /// this method instead keeps that snapshot and evicts nothing.
-    pub(super) fn compact(&mut self, must_keep_snapshot: bool) -> io::Result<Vec<Record<Command>>> {
+    pub(super) fn compact(
+        &mut self,
+        must_keep_snapshot: bool,
+    ) -> io::Result<Vec<LogRecord<Command>>> {
         let snapshot = self.raft.persistent().snapshot.clone();
         if let Some(snapshot) = snapshot.filter(|_| must_keep_snapshot) {
             let index = snapshot.last_included_index;

@@ -181,12 +181,12 @@ impl Groups {
     /// non-voting member).
     fn add_missing_replicas(&self, cx: &Context, message: &Message) {
         for (shard, packet) in &message.packets {
-            let is_known = self.groups.borrow().contains_key(shard);
+            let has_replica = self.groups.borrow().contains_key(shard);
             let is_from_leader = matches!(
                 packet.rpc,
                 Rpc::AppendEntries { .. } | Rpc::InstallSnapshot { .. }
             );
-            if is_from_leader && !is_known {
+            if is_from_leader && !has_replica {
                 self.add_replica(cx, *shard, Persistent::default(), None);
             }
         }

@@ -17,7 +17,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use raft::{Disk, NODE_REPLACEMENT_HINT, Output as RaftOutput, Persistent, Record, Wal};
+use raft::{
+    Disk, NODE_REPLACEMENT_HINT, Output as RaftOutput, Persistent, Record as RaftChange, Wal,
+};
 use serde::{Deserialize, Serialize};
 
 use super::Groups;
@@ -27,7 +29,7 @@ use crate::hardened::shop::{Command, ShardId};
 
 /// Idle records trigger a compaction only if there are at least this many. A lower limit rewrites the log more often,
 /// and a higher limit noticeably increases the memory use of a lightly loaded node.
-const MAX_IDLE_RECORDS: usize = 1000;
+const MIN_IDLE_RECORDS_TO_COMPACT: usize = 1000;
 
 /// The interval at which idle records are counted. A longer interval leaves more idle records in memory.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -35,11 +37,11 @@ const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// An entry in the log file.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum NodeRecord {
+pub(super) enum WalEntry {
     /// The list of archive segments. They hold the orders and restocks that the snapshots omit.
     Archive(Vec<FileNumber>),
     /// A change to the persistent state of a group.
-    Group(ShardId, Record<Command>),
+    Group(ShardId, RaftChange<Command>),
 }
 
 /// The state that a node recovers from its disk.
@@ -65,9 +67,9 @@ pub(super) fn recover(
 ) -> Result<Recovered> {
     let mut groups: BTreeMap<ShardId, Persistent<Command>> = BTreeMap::new();
     let mut segments = Vec::new();
-    let replay = |record: NodeRecord| match record {
-        NodeRecord::Archive(listed_segments) => segments = listed_segments,
-        NodeRecord::Group(shard, record) => groups.entry(shard).or_default().replay(record),
+    let replay = |entry: WalEntry| match entry {
+        WalEntry::Archive(listed_segments) => segments = listed_segments,
+        WalEntry::Group(shard, change) => groups.entry(shard).or_default().replay(change),
     };
     let log_name = disk.name();
     let to_error = |e: io::Error| {
@@ -110,13 +112,13 @@ pub(super) fn recover(
 pub(super) type MergeResult = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
 
 /// Removes the pending log writes from each group's Raft output, and returns them.
-pub(super) fn take_log_entries(outputs: &mut [(ShardId, RaftOutput<Command>)]) -> Vec<NodeRecord> {
-    let mut node_records = Vec::new();
+pub(super) fn take_log_entries(outputs: &mut [(ShardId, RaftOutput<Command>)]) -> Vec<WalEntry> {
+    let mut entries = Vec::new();
     for (shard, output) in outputs {
-        let records = std::mem::take(&mut output.records).into_iter();
-        node_records.extend(records.map(|record| NodeRecord::Group(*shard, record)));
+        let changes = std::mem::take(&mut output.records).into_iter();
+        entries.extend(changes.map(|change| WalEntry::Group(*shard, change)));
     }
-    node_records
+    entries
 }
 
 impl Groups {
@@ -135,7 +137,7 @@ impl Groups {
             idle_count += counts.idle;
             in_use_count += counts.in_use;
         }
-        idle_count >= in_use_count.max(MAX_IDLE_RECORDS)
+        idle_count >= in_use_count.max(MIN_IDLE_RECORDS_TO_COMPACT)
     }
 
     /// Moves idle records to the archive, and replaces the log with snapshots of all groups.
@@ -160,13 +162,13 @@ impl Groups {
             self.await_write(cx, files.create(number, fill)).await?;
             self.archive.borrow_mut().add_segment(number)?;
         }
-        let mut records = vec![NodeRecord::Archive(self.archive.borrow().segments())];
+        let mut entries = vec![WalEntry::Archive(self.archive.borrow().segments())];
         for (shard, group) in &mut *self.groups.borrow_mut() {
-            let group_records = group.compact(shards_to_skip.contains(shard))?;
-            let group_records = group_records.into_iter();
-            records.extend(group_records.map(|record| NodeRecord::Group(*shard, record)));
+            let changes = group.compact(shards_to_skip.contains(shard))?;
+            let changes = changes.into_iter();
+            entries.extend(changes.map(|change| WalEntry::Group(*shard, change)));
         }
-        self.await_write(cx, wal.rewrite(records)).await?;
+        self.await_write(cx, wal.rewrite(entries)).await?;
         self.archive.borrow_mut().remove_replaced()?;
         self.start_merge(cx);
         Ok(())

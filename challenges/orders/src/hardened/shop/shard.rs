@@ -107,8 +107,8 @@ impl Shard {
     }
 
     /// Returns an order, if this shard is its home shard and its record is in memory.
-    pub fn order(&self, order: &str) -> Option<&Order> {
-        self.records.get(&order_key(order))?.order.as_ref()
+    pub fn order(&self, order_id: &str) -> Option<&Order> {
+        self.records.get(&order_key(order_id))?.order.as_ref()
     }
 
     /// Returns whether the shard has a record with this key in memory.
@@ -141,8 +141,8 @@ impl Shard {
     }
 
     /// Returns an order if it is open at this shard.
-    pub fn open_order(&self, order: &str) -> Option<&Rc<OrderForm>> {
-        self.open_orders.get(order)
+    pub fn open_order(&self, order_id: &str) -> Option<&Rc<OrderForm>> {
+        self.open_orders.get(order_id)
     }
 
     /// Returns all orders that are open at this shard.
@@ -176,13 +176,13 @@ impl Shard {
         if let Some(accepted) = order.accepted {
             return Output::Decided(accepted);
         }
-        let is_reserved = form.part(self.id).is_none() || self.reserve(form);
+        let votes_yes = form.part(self.id).is_none() || self.reserve(form);
         if form.shards().all(|shard| shard == self.id) {
-            self.decide(&form.order, is_reserved);
-            return Output::Decided(is_reserved);
+            self.decide(&form.order, votes_yes);
+            return Output::Decided(votes_yes);
         }
         self.open_orders.insert(form.order.clone(), Rc::clone(form));
-        Output::Reserved(is_reserved)
+        Output::Reserved(votes_yes)
     }
 
     /// Reserves either all of this shard's part of an order or none of it. Returns the shard's vote.
@@ -249,9 +249,9 @@ impl Shard {
 
     /// Records an order's decision and closes the order. The first decision is final. This shard must be the order's
     /// home shard.
-    fn decide(&mut self, order: &str, accepted: bool) {
-        self.open_orders.remove(order);
-        let order = self.order_mut(order);
+    fn decide(&mut self, order_id: &str, accepted: bool) {
+        self.open_orders.remove(order_id);
+        let order = self.order_mut(order_id);
         order.accepted.get_or_insert(accepted);
     }
 
@@ -273,18 +273,18 @@ impl Shard {
         })
     }
 
-    fn part_state(&self, order: &str) -> Option<PartState> {
-        self.records.get(&order_key(order))?.part
+    fn part_state(&self, order_id: &str) -> Option<PartState> {
+        self.records.get(&order_key(order_id))?.part
     }
 
-    fn set_part_state(&mut self, order: &str, state: PartState) {
-        let record = self.records.entry(order_key(order)).or_default();
+    fn set_part_state(&mut self, order_id: &str, state: PartState) {
+        let record = self.records.entry(order_key(order_id)).or_default();
         record.part = Some(state);
     }
 
     /// Returns an order, and creates it if necessary. This shard must be the order's home shard.
-    fn order_mut(&mut self, order: &str) -> &mut Order {
-        let record = self.records.entry(order_key(order)).or_default();
+    fn order_mut(&mut self, order_id: &str) -> &mut Order {
+        let record = self.records.entry(order_key(order_id)).or_default();
         record.order.get_or_insert_default()
     }
 }

@@ -95,7 +95,7 @@ fn released_items_can_be_reserved_again() {
 }
 
 #[test]
-fn refusal_is_final_even_after_restock() {
+fn refused_reservation_stays_refused_after_restock() {
     let mut shard = shard_with_stock(0);
     assert!(!reserve(&mut shard, "o1", 3));
     restock(&mut shard, "r1", 5);
@@ -136,7 +136,7 @@ fn single_shard_order_takes_stock_before_it_is_settled() {
 }
 
 #[test]
-fn home_shard_decides_local_order_in_one_command() {
+fn order_is_decided_in_one_command_if_its_home_shard_has_all_its_products() {
     let mut shard = shard_with_stock(2);
     for (order, accepted) in [("o1", true), ("o2", false), ("o1", true)] {
         let output = shard.apply(&Command::Begin(order_form(order, 1, &[(1, 2)])));

@@ -18,7 +18,7 @@ pub struct FaultRates {
     pub duplication: f64,
     /// The maximum delay of an ordinary message.
     pub max_delay_ms: u64,
-    /// Fraction of messages that are *late*. A late message is delayed by up to [`MAX_LATENESS_MS`] instead of
+    /// Fraction of messages that are *late*. A late message is delayed by up to [`MAX_LATE_DELAY_MS`] instead of
     /// `max_delay_ms`.
     pub late: f64,
     /// Probability per millisecond that one link is cut or one node is isolated.
@@ -35,7 +35,7 @@ pub struct FaultRates {
 
 /// The maximum delay of a late message. It is long enough that a node can join the in-sync replicas while the message
 /// is in flight.
-const MAX_LATENESS_MS: u64 = 2000;
+const MAX_LATE_DELAY_MS: u64 = 2000;
 
 /// The maximum time until a killed node restarts.
 const MAX_DOWNTIME_MS: u64 = 3000;
@@ -43,10 +43,10 @@ const MAX_DOWNTIME_MS: u64 = 3000;
 impl SimulatedCluster {
     /// Injects random faults for the current millisecond.
     pub fn inject_faults(&mut self) {
-        let nodes = self.brokers.len();
+        let node_count = self.brokers.len();
         if self.rng.random_bool(self.rates.cuts) {
-            let sender = self.rng.random_range(0..nodes);
-            let receiver = self.rng.random_range(0..nodes);
+            let sender = self.rng.random_range(0..node_count);
+            let receiver = self.rng.random_range(0..node_count);
             if self.rng.random_bool(0.5) {
                 self.cut_links.push((sender, receiver));
             } else {
@@ -57,7 +57,7 @@ impl SimulatedCluster {
             self.cut_links.clear();
         }
         if self.rng.random_bool(self.rates.kills) {
-            let node = self.rng.random_range(0..nodes);
+            let node = self.rng.random_range(0..node_count);
             self.kill(node);
         }
         let now = self.now;
@@ -97,7 +97,7 @@ impl SimulatedCluster {
         let mut arrival_times = Vec::new();
         for _ in 0..copies {
             let max_delay_ms = if self.rng.random_bool(self.rates.late) {
-                MAX_LATENESS_MS
+                MAX_LATE_DELAY_MS
             } else {
                 self.rates.max_delay_ms
             };

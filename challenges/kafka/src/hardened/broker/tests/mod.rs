@@ -52,17 +52,24 @@ const JOIN_FAULTS: FaultRates = FaultRates {
 const FAULT_DURATION_MS: u64 = 20_000;
 
 /// For each seed, runs the cluster with faults, then stops the faults and checks that the replicas converge.
-/// `send_rate` is the probability per millisecond that a node gets a client request. The environment variable
+/// `request_probability` is the probability per millisecond that a node gets a client request. The environment variable
 /// `EDDY_SEEDS` sets the number of seeds.
-fn assert_replicas_agree(nodes: usize, replicas: usize, rates: FaultRates, send_rate: f64) {
-    let seeds = std::env::var("EDDY_SEEDS").map(|seed_count| seed_count.parse::<u64>());
+fn assert_replicas_agree(
+    nodes: usize,
+    replicas: usize,
+    rates: FaultRates,
+    request_probability: f64,
+) {
+    let count_from_env = std::env::var("EDDY_SEEDS").map(|seed_count| seed_count.parse::<u64>());
     let mut total = EventCounts::default();
-    let seed_count = seeds.unwrap_or(Ok(10)).expect("EDDY_SEEDS is a number");
+    let seed_count = count_from_env
+        .unwrap_or(Ok(10))
+        .expect("EDDY_SEEDS is a number");
     for seed in 0..seed_count {
         eprintln!("seed {seed}");
         let mut cluster = SimulatedCluster::new(seed, nodes, replicas, rates);
         for _ in 0..FAULT_DURATION_MS {
-            cluster.step(send_rate);
+            cluster.step(request_probability);
         }
         cluster.assert_converges();
         total += cluster.counts;

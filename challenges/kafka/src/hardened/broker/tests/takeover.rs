@@ -22,7 +22,7 @@ fn healthy_cluster_makes_no_proposals() {
 }
 
 #[test]
-fn successor_takes_over_from_a_silent_leader() {
+fn first_follower_takes_over_from_a_silent_leader() {
     let mut n1 = SingleBroker::start(1, 3);
     let expected = n1.leadership().with_new_leader(
         first_incarnation_of(1),
@@ -98,7 +98,7 @@ fn isolated_leader_does_not_remove_followers() {
 }
 
 #[test]
-fn new_record_is_logged_but_initial_record_is_not() {
+fn only_a_new_record_produces_a_log_line() {
     let mut n2 = SingleBroker::start(2, 3);
     assert!(n2.broker.take_log_lines().is_empty());
     let new_record = n2.leadership().with_new_leader(
