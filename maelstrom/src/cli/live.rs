@@ -73,7 +73,7 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         return challenge::run(&config, port, workbench).map_err(usage_error);
     }
     let (config, prefix) = match from.zip(at) {
-        Some((from, at)) => resume_config(config, &from, at).map_err(usage_error)?,
+        Some((from, at)) => prepare_to_resume(config, &from, at).map_err(usage_error)?,
         None => (config, None),
     };
     let config = with_default_consistency_model(config);
@@ -97,35 +97,35 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         commands,
         prefix,
     };
-    let finished = run_and_check(
+    let finished_run = run_and_check(
         &spec,
         spec.config.first_seed(),
         reporting.verbosity(),
         reporting.output(),
         Some(session),
     );
-    let finished = finished.map(CheckedRun::write_files);
-    live.publish_final_verdict(match &finished {
-        Ok(finished) => json!({
-            "verdict": finished.results.verdict().name(),
-            "explanation": finished.results.explanation(),
-            "directory": finished.directory,
+    let finished_run = finished_run.map(CheckedRun::write_files);
+    live.publish_final_verdict(match &finished_run {
+        Ok(finished_run) => json!({
+            "verdict": finished_run.results.verdict().name(),
+            "explanation": finished_run.results.explanation(),
+            "directory": finished_run.directory,
             // Include the HTML of the page that replays the messages. The browser could not load that page later: Eddy
             // is about to exit, and a web page cannot open local files.
-            "player": std::fs::read_to_string(finished.directory.join("messages.html")).ok(),
+            "player": std::fs::read_to_string(finished_run.directory.join("messages.html")).ok(),
         }),
         Err(failure) => json!({ "verdict": "unknown", "explanation": format!("{failure:#}") }),
     });
-    let finished = finished?;
-    finished.print(reporting.output());
-    Ok(finished.results.verdict().exit_code())
+    let finished_run = finished_run?;
+    finished_run.print(reporting.output());
+    Ok(finished_run.results.verdict().exit_code())
 }
 
 /// Prepares to resume a stored run at the time `at`. `from` is the run's directory.
 ///
 /// Returns `(config, Some((prefix, command)))`. `prefix` holds the events that were recorded before `at`, and `command`
 /// is a shell command that resumes the run from the same point.
-fn resume_config(
+fn prepare_to_resume(
     user_config: TestConfig,
     from: &Path,
     at: Duration,

@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn log_lines_are_interleaved_by_next_message_id() {
+    fn log_line_is_printed_before_the_next_message() {
         let table = MessageTable::read(MESSAGES_JSONL.as_bytes()).unwrap();
         let log =
             [(1204, 2, "reading"), (2_000_000, 3, "sent")].map(|(at_us, next_message, text)| {

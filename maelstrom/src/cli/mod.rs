@@ -327,7 +327,7 @@ mod tests {
 
     /// In `broadcast flood`, `broadcast` names a challenge, and `flood` names one step of that challenge's lesson.
     #[test]
-    fn live_accepts_a_solution_and_a_step() {
+    fn live_command_accepts_a_challenge_and_a_step() {
         for line in ["raft", "broadcast flood", "--port 1 broadcast flood"] {
             let words = ["eddy", "live"].into_iter().chain(line.split(' '));
             let cli = parse(words.map(OsString::from), &Workbench::new()).unwrap();

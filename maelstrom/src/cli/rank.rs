@@ -76,8 +76,8 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     // There can be several suites, such as challenges 3d and 3e. They all run the same test, so running one is enough.
     let suite = &suites[0];
     let steps = Reference::for_suite(suite);
-    let seeds = seed_count(options, &steps[0]).map_err(usage_error)?;
-    let tasks = build_tasks(options, suite, &steps, seeds, workbench).map_err(usage_error)?;
+    let seed_count = choose_seed_count(options, &steps[0]).map_err(usage_error)?;
+    let tasks = build_tasks(options, suite, &steps, seed_count, workbench).map_err(usage_error)?;
     let mut results = Vec::new();
     if !tasks.is_empty() {
         let harness = HarnessChoice::choose(
@@ -93,7 +93,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         results.extend(
             steps
                 .iter()
-                .map(|step| step.to_result(suite, seeds as usize)),
+                .map(|step| step.to_result(suite, seed_count as usize)),
         );
     }
     let test =
@@ -120,7 +120,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
 }
 
 /// Returns the number of seeds to use in the ranking. It cannot exceed the number of seeds in the reference results.
-fn seed_count(options: &RankOptions, reference: &Reference) -> Result<u64> {
+fn choose_seed_count(options: &RankOptions, reference: &Reference) -> Result<u64> {
     let available_seeds = reference.runs.len() as u64;
     match &options.harness.seeds {
         Some(Seeds::Count(count)) if *count <= available_seeds => Ok(*count),
@@ -137,7 +137,7 @@ fn build_tasks(
     options: &RankOptions,
     suite: &Suite,
     steps: &[Reference],
-    seeds: u64,
+    seed_count: u64,
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
     let has_run_options = options.bench.is_some_and(|bench| bench != Bench::Simulated)
@@ -154,7 +154,7 @@ fn build_tasks(
             ..suite.adapt_to_program(args)
         };
         let mut task = Task::new(suite, program, workbench)?;
-        task.config.test_count = options.harness.seeds.is_none().then_some(seeds);
+        task.config.test_count = options.harness.seeds.is_none().then_some(seed_count);
         Ok(task)
     };
     let mut tasks = options

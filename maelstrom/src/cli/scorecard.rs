@@ -67,13 +67,13 @@ pub(super) struct ScorecardOptions {
 pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u8> {
     let challenges = selected_challenges(options).map_err(usage_error)?;
     let tasks = build_tasks(options, &challenges, workbench).map_err(usage_error)?;
-    let harness = HarnessChoice::choose(
+    let chosen_harness = HarnessChoice::choose(
         &tasks,
         options.harness.run_preferences(options.bench),
         workbench,
     )?;
-    eprint_line(&harness.announcement);
-    let results = harness.run()?;
+    eprint_line(&chosen_harness.announcement);
+    let results = chosen_harness.run()?;
     let code = exit_code(&results);
     let program_names = challenges
         .into_iter()

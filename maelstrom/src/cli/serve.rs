@@ -42,20 +42,23 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
         store.display(),
         server.address()
     ));
-    let hosts = Hosts::for_server(host, server.address());
-    server.run(HostCheckedSite { hosts, browser });
+    let allowed_hosts = Hosts::for_server(host, server.address());
+    server.run(HostCheckedSite {
+        allowed_hosts,
+        browser,
+    });
     Ok(0)
 }
 
 /// A site that serves the stored runs. It rejects a request if the `Host` header does not name this server.
 struct HostCheckedSite {
-    hosts: Hosts,
+    allowed_hosts: Hosts,
     browser: Browser,
 }
 
 impl Site for HostCheckedSite {
     fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
-        self.hosts.admit(request)?;
+        self.allowed_hosts.admit(request)?;
         self.browser.admit(request)
     }
 

@@ -165,18 +165,18 @@ impl Job {
         }
     }
 
-    /// Performs one run. `is_first` is true for the job's first run. Returns `None` if the user interrupts it.
+    /// Performs one run. Returns `None` if the user interrupts it.
     pub(super) fn perform(
         &self,
         seed: Seed,
-        is_first: bool,
+        is_first_run: bool,
         maelstrom: Option<&Maelstrom>,
         interrupts: &Interrupts,
     ) -> Option<RunResult> {
         let spec = &self.test_for_seed(seed);
         let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
             Some(maelstrom) => maelstrom.run(spec),
-            None => self.purpose.perform(spec, seed, is_first),
+            None => self.purpose.perform(spec, seed, is_first_run),
         };
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
@@ -198,7 +198,7 @@ impl Job {
             if let (Some(load), Some(directory)) = (result.load, &result.directory) {
                 load.store(directory);
             }
-        } else if is_first
+        } else if is_first_run
             && !matches!(self.purpose, Purpose::Show(..))
             && let Some(caveat) = run::explain_simulation_only_failure(spec, seed, &result)
         {

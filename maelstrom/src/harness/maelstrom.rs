@@ -82,14 +82,14 @@ impl Maelstrom {
             .concat();
         // Another process may be running Maelstrom at the same time, so there may be several new run directories.
         // Prefer the directory whose name appears in our child's output.
-        let is_in_output = |run: &Path| {
+        let is_named_in_output = |run: &Path| {
             run.file_name()
                 .is_some_and(|name| text.contains(&*name.to_string_lossy()))
         };
         let path = find_runs(&maelstrom_store)
             .into_iter()
             .filter(|run| !earlier_runs.contains(run))
-            .max_by_key(|run| is_in_output(run));
+            .max_by_key(|run| is_named_in_output(run));
         let no_verdict_error = || {
             let failure = MaelstromFailure::of_output(if path.is_some() {
                 output_after_last_log_line(&text)
@@ -101,7 +101,7 @@ impl Maelstrom {
         let Some(run) = path.as_deref().map(RunDirectory::open) else {
             return Err(no_verdict_error());
         };
-        if is_in_output(run.path()) {
+        if is_named_in_output(run.path()) {
             housekeeping::register_run(run.path());
         }
         // Update the store's symlinks, such as `latest`, to point to this run. Print a warning for any link that cannot

@@ -84,8 +84,8 @@ impl HarnessChoice {
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(nodes_max(cores));
         let series = self.group_into_series();
-        let counts = series.iter().map(|series| series.job.seeds.count());
-        let bar = match counts.fold(0, u64::saturating_add) {
+        let run_counts = series.iter().map(|series| series.job.seeds.count());
+        let bar = match run_counts.fold(0, u64::saturating_add) {
             u64::MAX => progress::counter("runs", self.preferences.is_quiet),
             total => progress::bar(total, "runs", self.preferences.is_quiet),
         };
@@ -125,7 +125,7 @@ impl HarnessChoice {
                         break;
                     }
                     let (sender, interrupts) = (sender.clone(), &interrupts);
-                    let perform = move || {
+                    let perform_and_report = move || {
                         let perform = || {
                             job.perform(seed, run_index == 0, self.maelstrom.as_ref(), interrupts)
                         };
@@ -139,7 +139,7 @@ impl HarnessChoice {
                     };
                     thread::Builder::new()
                         .stack_size(STACK_BYTES)
-                        .spawn_scoped(threads, perform)
+                        .spawn_scoped(threads, perform_and_report)
                         .context("cannot start the thread of a run")?;
                     scheduler
                         .running

@@ -14,7 +14,7 @@ use crate::spec::{Seeds, TestSpec};
 /// The number of seeds to sample before deciding whether to skip weak seeds. If the whole sample is weak, the test's
 /// options probably make every seed weak, so no seeds are skipped. The sample is large enough for Fly.io's official
 /// tests, in which up to 80% of the seeds are weak.
-const SEEDS_TO_EXAMINE: u64 = 100;
+const SAMPLE_SIZE: u64 = 100;
 
 /// The seeds of one test. To spread a test over several machines, the environment variable `EDDY_SHARD` splits the
 /// seeds into shards. Each machine then runs only its own shard.
@@ -54,15 +54,14 @@ impl SeedList {
             (Some(range), None) => (range, false),
             (None, count) => (&Seeds::Count(count.unwrap_or(default_count)), true),
         };
-        let examine_seeds =
-            || (1..=SEEDS_TO_EXAMINE).map(|seed| spec.exercises_partitions(Seed(seed)));
+        let sample_results = || (1..=SAMPLE_SIZE).map(|seed| spec.exercises_partitions(Seed(seed)));
         Ok(SeedList {
             range: seeds.resolve(first_seed)?,
             skips_weak_seeds: may_skip_weak_seeds
                 && first_seed.is_none()
                 && !config.swarm
-                && examine_seeds().any(|exercises_partitions| exercises_partitions)
-                && examine_seeds().any(|exercises_partitions| !exercises_partitions),
+                && sample_results().any(|exercises_partitions| exercises_partitions)
+                && sample_results().any(|exercises_partitions| !exercises_partitions),
             shard: config
                 .seeds
                 .is_some()
@@ -79,14 +78,14 @@ impl SeedList {
         // All machines must assign each seed to the same shard. The assignment therefore identifies the test by its
         // workload's name. It cannot use the command line, which includes a program path that may differ between
         // machines.
-        let is_in_shard = |number| {
+        let is_in_shard = |position| {
             self.shard
-                .is_none_or(|shard| shard.has_seed(spec.workload.name(), number))
+                .is_none_or(|shard| shard.has_seed(spec.workload.name(), position))
         };
         self.range
             .clone()
             .zip(seeds)
-            .filter_map(move |(number, seed)| is_in_shard(number).then_some(seed))
+            .filter_map(move |(position, seed)| is_in_shard(position).then_some(seed))
     }
 
     /// Returns the number of seeds. If the list is sharded, the result may exceed the true number by 1.

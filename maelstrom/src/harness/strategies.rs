@@ -40,7 +40,7 @@ impl Task {
     /// Turns this task (a test suite and the program under test) into a search for bugs.
     ///
     /// The search injects the task's own faults and the faults in `overrides`. The other options in `overrides` take
-    /// precedence over the options of every strategy. If `has_partitions` is true, the program is expected to tolerate
+    /// precedence over the options of every strategy. `must_tolerate_partitions` requires the program to tolerate
     /// partitions even if neither list of faults includes them. `workbench` provides the known workloads.
     ///
     /// # Errors
@@ -48,7 +48,7 @@ impl Task {
     /// Returns an error if the options conflict.
     pub fn into_search(
         mut self,
-        has_partitions: bool,
+        must_tolerate_partitions: bool,
         mut overrides: TestConfig,
         workbench: &Workbench,
     ) -> Result<Task> {
@@ -72,7 +72,7 @@ impl Task {
             scale: suite_spec.workload.scale(),
             nodes: suite_spec.settings.nodes.len(),
             faults: [suite_spec.config.faults(), extra_faults].concat(),
-            must_tolerate_partitions: has_partitions,
+            must_tolerate_partitions,
         };
         let mut rotation = Vec::new();
         for &strategy in requirements.rotation() {
@@ -174,12 +174,12 @@ impl Strategies {
             return run::run_in_memory(spec, seed).map(with_swarm_flag);
         }
         let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
-        let (run, has_stalled) =
+        let (run, has_machine_stalled) =
             overload::with_stall_detection(|| plan.run_in_real_time(self.is_canceled.clone()));
         let run = run?;
         let mut result = with_swarm_flag(run::result_from_simulation(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
-        if has_stalled && result.outcome() != Outcome::Passed {
+        if has_machine_stalled && result.outcome() != Outcome::Passed {
             result.termination = RunTermination::Overloaded;
         } else if result.bug_reason().is_some() {
             // The search reports only its first bug, so store only the first run that finds one. That run becomes

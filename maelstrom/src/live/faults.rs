@@ -6,7 +6,7 @@ use eddy_bench::trace::Faults;
 use serde_json::{Value as Json, json};
 
 /// The maximum number of faults that are shown. Older faults are omitted.
-const DISPLAYED_FAULTS_MAX: usize = 100;
+const MAX_DISPLAYED_FAULTS: usize = 100;
 
 /// Returns the most recently injected faults as a JSON array. Times are in microseconds since the start of the history.
 /// A fault's end time (`to`) is `null` while the fault is active.
@@ -16,7 +16,7 @@ pub(super) fn to_json(faults: &Faults) -> Json {
     intervals.sort_by_key(|fault| fault.index);
     let recent_faults = intervals
         .iter()
-        .skip(intervals.len().saturating_sub(DISPLAYED_FAULTS_MAX));
+        .skip(intervals.len().saturating_sub(MAX_DISPLAYED_FAULTS));
     let recent_faults = recent_faults.map(|fault| {
         let is_partition = !fault.blocked.is_empty();
         let mut entry = json!({

@@ -18,10 +18,10 @@ pub(super) struct Guard {
 impl Guard {
     pub fn new(address: SocketAddr) -> Guard {
         let port = address.port();
-        let token = [Seed::from_entropy(), Seed::from_entropy()].map(|part| part.0);
+        let token_halves = [Seed::from_entropy(), Seed::from_entropy()].map(|part| part.0);
         Guard {
             port,
-            token: format!("{:08x}{:08x}", token[0], token[1]),
+            token: format!("{:08x}{:08x}", token_halves[0], token_halves[1]),
         }
     }
 

@@ -13,8 +13,8 @@ const RATE_WINDOW: Duration = Duration::from_secs(2);
 /// The window for two metrics: the latency quantiles, and the number of messages per operation.
 const LATENCY_AND_MESSAGE_WINDOW: Duration = Duration::from_secs(10);
 
-/// Messages are counted in intervals of this length, instead of being stored one by one.
-const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
+/// Messages are counted in time buckets of this length, instead of being stored one by one.
+const MESSAGE_BUCKET_LENGTH: Duration = Duration::from_millis(100);
 
 /// Counts operations and messages.
 #[derive(Default)]
@@ -27,8 +27,8 @@ pub(super) struct Metrics {
     /// The time of each recent completion, paired with the operation's latency. Only successful operations have a
     /// latency.
     recent_completions: VecDeque<(Duration, Option<Duration>)>,
-    /// One entry for each recent `MESSAGE_INTERVAL`: its start time, and the number of messages that servers sent to
-    /// each other during the interval.
+    /// The start time of each recent bucket, paired with the number of messages that servers sent to each other in that
+    /// bucket.
     recent_messages: VecDeque<(Duration, u64)>,
 }
 
@@ -48,7 +48,9 @@ impl Metrics {
     pub fn record_message(&mut self, at: Duration) {
         self.message_count += 1;
         match self.recent_messages.back_mut() {
-            Some((interval_start, count)) if at < *interval_start + MESSAGE_INTERVAL => *count += 1,
+            Some((bucket_start, count)) if at < *bucket_start + MESSAGE_BUCKET_LENGTH => {
+                *count += 1
+            }
             _ => self.recent_messages.push_back((at, 1)),
         }
     }
@@ -60,7 +62,7 @@ impl Metrics {
         drop_old_entries(&mut self.recent_completions, |(at, _)| *at < window_start);
         drop_old_entries(&mut self.recent_messages, |(at, _)| *at < window_start);
         // Early in a run, the window covers only the elapsed time. Its minimum length prevents a division by zero.
-        let rate_window = RATE_WINDOW.min(now).max(MESSAGE_INTERVAL);
+        let rate_window = RATE_WINDOW.min(now).max(MESSAGE_BUCKET_LENGTH);
         let rate_window_start = now.saturating_sub(rate_window);
         let completions = self.recent_completions.iter().rev();
         let completions = completions

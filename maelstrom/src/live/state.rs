@@ -99,10 +99,11 @@ impl State {
     /// Returns the elapsed time of the run, extrapolated from the latest clock report.
     pub fn elapsed_time(&self, now: Instant) -> Duration {
         let (reported_time, reported_at) = self.clock_report;
-        let elapsed = now
+        let time_since_report = now
             .saturating_duration_since(reported_at)
             .mul_f64(self.pace);
-        self.latest_event_time.max(reported_time + elapsed)
+        self.latest_event_time
+            .max(reported_time + time_since_report)
     }
 
     /// Applies updates from the run, and returns the changes to send to the page.

@@ -15,7 +15,7 @@ const BUFFERED_EVENTS_MAX: usize = 300;
 
 /// How long the server keeps producing events after the last reader disconnects. A page that opens within this time can
 /// resume where the closed page stopped, without missing events.
-const HANDOVER_TIMEOUT: Duration = Duration::from_secs(10);
+const RECONNECT_WINDOW: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 struct EventBuffer {
@@ -48,11 +48,11 @@ impl Stream {
         self.lock().reader_count > 0
     }
 
-    /// Returns whether the stream has a reader now, or had one within the last `HANDOVER_TIMEOUT`.
+    /// Returns whether the stream has a reader now, or had one within the last `RECONNECT_WINDOW`.
     pub fn has_recent_readers(&self) -> bool {
         let buffer = self.lock();
-        let is_within_handover = |last_disconnect_at| now() < last_disconnect_at + HANDOVER_TIMEOUT;
-        buffer.reader_count > 0 || buffer.last_disconnect_at.is_some_and(is_within_handover)
+        let is_recent = |last_disconnect_at| now() < last_disconnect_at + RECONNECT_WINDOW;
+        buffer.reader_count > 0 || buffer.last_disconnect_at.is_some_and(is_recent)
     }
 
     /// Appends an event. `payload` must be JSON without line breaks.

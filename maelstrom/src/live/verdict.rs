@@ -82,7 +82,7 @@ mod tests {
     use crate::workload::Workloads;
 
     #[test]
-    fn provisional_verdict_reports_duplicate_append() {
+    fn duplicate_append_makes_the_provisional_verdict_unknown() {
         let workload = Workloads::default().find("txn-list-append").unwrap();
         let settings = Settings::new(&*workload, vec!["n0".to_owned()]);
         let append = "{:process 0 :type :invoke :f :txn :value [[:append 1 5]]}

@@ -99,7 +99,7 @@ impl Programs {
             .collect();
         best_matches.sort_by_key(|node| Reverse(node.modified_at));
         if best_quality == MatchQuality::Challenge {
-            best_matches.splice(..0, self.earlier_part_node(challenge));
+            best_matches.splice(..0, self.node_for_earlier_part(challenge));
         }
         let mut distinct_nodes: Vec<&Candidate> = Vec::new();
         for node in &best_matches {
@@ -123,7 +123,7 @@ impl Programs {
     /// the final solution. Either program could therefore be the best choice for 5c. If `kafka-5a` exists too, `kafka`
     /// is assumed to be the final solution, and no alternative is needed. This method therefore returns `None` if there
     /// is a node for part `a`.
-    fn earlier_part_node(&self, challenge: Challenge) -> Option<&Candidate> {
+    fn node_for_earlier_part(&self, challenge: Challenge) -> Option<&Candidate> {
         let earlier_parts = || {
             self.candidates_of_kind(Kind::Node)
                 .filter_map(|node| match node.purpose {

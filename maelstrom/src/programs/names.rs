@@ -154,17 +154,16 @@ impl ProgramName {
     /// name takes precedence. The purpose is unknown if the path contains workload names from two different challenges,
     /// as `kafka/target/debug/echo` does.
     pub fn purpose(&self) -> Purpose {
-        let innermost_workload = self
-            .components
-            .iter()
-            .find(|words| words.is_other_workload() || words.challenge_from_workload().is_some());
+        let innermost_workload = self.components.iter().find(|words| {
+            words.is_other_workload() || words.challenge_from_workload_name().is_some()
+        });
         if innermost_workload.is_some_and(Words::is_other_workload) {
             return Purpose::OtherWorkload;
         }
         let mut challenges: Vec<u8> = self
             .components
             .iter()
-            .filter_map(Words::challenge_from_workload)
+            .filter_map(Words::challenge_from_workload_name)
             .collect();
         challenges.dedup();
         let number = match challenges[..] {
@@ -258,7 +257,7 @@ impl Words {
     /// Returns whether these words justify [`Confidence::Certain`].
     fn is_certain(&self) -> bool {
         let (has_workload, has_number_prefix) = (
-            self.challenge_from_workload().is_some(),
+            self.challenge_from_workload_name().is_some(),
             self.contains_any(&NUMBER_PREFIXES),
         );
         let has_part = self.number_before_part_letter().is_some();
@@ -269,12 +268,12 @@ impl Words {
     }
 
     fn identifies_challenge(&self) -> bool {
-        self.challenge_from_workload().is_some() || self.challenge_from_digits().is_some()
+        self.challenge_from_workload_name().is_some() || self.challenge_from_digits().is_some()
     }
 
     /// Looks for a word that stands for a workload, and returns that workload's challenge number, such as 5 for
     /// `kafka`.
-    fn challenge_from_workload(&self) -> Option<u8> {
+    fn challenge_from_workload_name(&self) -> Option<u8> {
         self.0.iter().find_map(|word| challenge_for_word(word))
     }
 

@@ -121,7 +121,7 @@ pub(super) fn go_bin() -> Option<PathBuf> {
 /// included only if it looks like a node, and it is marked as unconfirmed. Eddy asks the user before it runs an
 /// unconfirmed program.
 fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
-    let candidate = |file: PathBuf| {
+    let to_candidate = |file: PathBuf| {
         let path = go_bin.join(&file);
         let display_path = std::env::home_dir()
             .and_then(|home| Some(Path::new("~").join(path.strip_prefix(home).ok()?)))
@@ -146,7 +146,7 @@ fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) 
     };
     list_files(go_bin, 1)
         .into_iter()
-        .filter_map(candidate)
+        .filter_map(to_candidate)
         .collect()
 }
 

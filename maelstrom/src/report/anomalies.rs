@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn text_contains_only_the_named_anomaly() {
+    fn catalog_text_is_filtered_by_name_and_similar_names_are_suggested() {
         let output = format_as_text(Some("split-brain"));
         assert!(output.starts_with("LEADER ELECTION"), "{output}");
         assert!(!output.contains("G1a"));

@@ -47,11 +47,14 @@ fn draw_line_chart(
     end: Duration,
     faults: &[FaultInterval],
 ) -> Option<String> {
-    let values = series.iter().flat_map(|series| &series.points);
-    let max_value = values.clone().map(|(_, value)| *value).fold(0.0, f64::max);
+    let all_points = series.iter().flat_map(|series| &series.points);
+    let max_value = all_points
+        .clone()
+        .map(|(_, value)| *value)
+        .fold(0.0, f64::max);
     // Return `None` if there are no points.
-    values.clone().next()?;
-    let min_value = values.map(|(_, value)| *value).fold(0.0, f64::min);
+    all_points.clone().next()?;
+    let min_value = all_points.map(|(_, value)| *value).fold(0.0, f64::min);
     let scale = Scale::linear_around(min_value, max_value);
     let mut plot = Plot::over_time(title, unit, end, scale, faults);
     let non_empty_lines = series.iter().filter(|line| !line.points.is_empty());
@@ -166,7 +169,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn line_chart_holds_last_value_until_the_end_and_marks_link_to_operations() {
+    fn line_chart_extends_the_last_value_and_links_each_mark_to_its_operation() {
         let chart = Chart::Lines {
             title: "Stock".to_owned(),
             unit: "pieces".to_owned(),

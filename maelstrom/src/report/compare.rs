@@ -108,9 +108,13 @@ impl ComparedRun {
             .record()
             .map_or_else(Vec::new, matching_challenges)
             .iter()
-            .map(|suite| {
-                let assessment = Assessment::from_runs(suite, std::slice::from_ref(result));
-                format!("{} {} in this run", suite.short_name(), assessment.name())
+            .map(|challenge| {
+                let assessment = Assessment::from_runs(challenge, std::slice::from_ref(result));
+                format!(
+                    "{} {} in this run",
+                    challenge.short_name(),
+                    assessment.name()
+                )
             })
             .reduce(|joined, next| format!("{joined}, {next}"));
         challenge_assessments.or(result.bug_warning().map(|_| "not solved".to_owned()))

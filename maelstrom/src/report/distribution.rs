@@ -41,6 +41,7 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
             ..Series::default()
         };
         plot.fill_area(&series(histogram(samples, scale)));
+        // `true` draws the curve as a staircase.
         plot.draw_curve(&series(cumulative_distribution(samples)), true);
         let quantiles = [0.0, 0.25, 0.5, 0.75, 1.0]
             .map(|fraction| quantile(samples, fraction).expect("every group has samples"));
@@ -52,9 +53,9 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
 /// Returns a logarithmic scale if the samples span a wide range, and otherwise a linear scale from 0.
 fn choose_scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
     let max_value = samples.clone().fold(0.0, f64::max);
-    let min_value = samples.clone().filter(|sample| *sample > 0.0);
-    let min_value = min_value.fold(f64::INFINITY, f64::min);
-    if max_value / min_value > MAX_RATIO_FOR_LINEAR_AXIS {
+    let min_positive = samples.clone().filter(|sample| *sample > 0.0);
+    let min_positive = min_positive.fold(f64::INFINITY, f64::min);
+    if max_value / min_positive > MAX_RATIO_FOR_LINEAR_AXIS {
         Scale::log(samples)
     } else {
         Scale::linear_above(max_value)

@@ -11,7 +11,7 @@ mod warnings;
 use eddy_bench::explanation::Explanation;
 use eddy_bench::store::{LOGS_FILE, value_at};
 use eddy_bench::text::rounded;
-use eddy_bench::trace::latencies;
+use eddy_bench::trace::latencies as latency_chart;
 use maud::{Markup, PreEscaped, html};
 
 use super::links::Links;
@@ -207,7 +207,7 @@ fn render_plots(
     let mut all_charts =
         results.map_or_else(Vec::new, |results| results.workload().charts(history));
     let title = "Latency of successful operations";
-    all_charts.push(latencies(title, history, None, faults));
+    all_charts.push(latency_chart(title, history, None, faults));
     let chart_svgs = all_charts
         .iter()
         .filter_map(|chart| charts::draw(chart, history.end(), faults));

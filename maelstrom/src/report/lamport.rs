@@ -25,14 +25,14 @@ const ROW_HEIGHT: f64 = 20.0;
 const ROWS_PER_BLOCK: usize = 30;
 
 /// The distance from the top edge to the first row of endpoint names, in pixels.
-const TOP: f64 = 84.0;
+const TOP_MARGIN: f64 = 84.0;
 
 /// The width of the left and right margins. The left margin contains the timestamps.
-const MARGIN: f64 = 110.0;
+const SIDE_MARGIN: f64 = 110.0;
 
 /// The default width of the diagram. The diagram grows if necessary to keep the lanes at least [`LANE_SPACING_MIN`]
 /// apart.
-const WIDTH: f64 = 1200.0;
+const DEFAULT_WIDTH: f64 = 1200.0;
 
 const LANE_SPACING_MIN: f64 = 60.0;
 
@@ -75,7 +75,8 @@ pub(super) fn draw_diagram(table: &MessageTable) -> String {
         });
     let lanes = layout.lanes();
     for (lane, &endpoint) in layout.endpoints.iter().enumerate() {
-        lanes.lane(&mut svg, lane, TOP..height);
+        // Draw the lane's vertical line, and then the endpoint's name above each block of rows.
+        lanes.lane(&mut svg, lane, TOP_MARGIN..height);
         for first_row in (0..layout.row_count).step_by(ROWS_PER_BLOCK) {
             let at = (lanes.across(lane), row_y(first_row) - ROW_HEIGHT);
             svg.text("name", at, &table.endpoints[endpoint]);
@@ -140,14 +141,14 @@ impl Layout {
     }
 
     fn width(&self) -> f64 {
-        WIDTH.max(2.0 * MARGIN + self.gap_count() * LANE_SPACING_MIN)
+        DEFAULT_WIDTH.max(2.0 * SIDE_MARGIN + self.gap_count() * LANE_SPACING_MIN)
     }
 
     fn lanes(&self) -> Lanes {
         Lanes {
             time: TimeAxis::Down,
-            first: MARGIN,
-            pitch: (self.width() - 2.0 * MARGIN) / self.gap_count(),
+            first: SIDE_MARGIN,
+            pitch: (self.width() - 2.0 * SIDE_MARGIN) / self.gap_count(),
         }
     }
 
@@ -162,7 +163,7 @@ impl Layout {
 
 fn row_y(row: usize) -> f64 {
     let header_rows = row / ROWS_PER_BLOCK + 1;
-    TOP + (row + header_rows) as f64 * ROW_HEIGHT
+    TOP_MARGIN + (row + header_rows) as f64 * ROW_HEIGHT
 }
 
 fn is_client(table: &MessageTable, endpoint: usize) -> bool {
@@ -207,8 +208,10 @@ fn draw_message(
         .close_with_children(|svg| {
             svg.add_tooltip(&tooltip);
             if is_received {
-                lanes.message(svg, "arrow", ends, 0.0..f64::INFINITY);
+                let visible_range = 0.0..f64::INFINITY;
+                lanes.message(svg, "arrow", ends, visible_range);
             } else {
+                // Draw the line all the way to the destination's lane, and end it with a cross.
                 let lost_at = lanes.lost_message(svg, "arrow", ends, 1.0);
                 cross(svg, lost_at);
             }

@@ -156,23 +156,27 @@ fn latencies_by_window(timings: &[Timing], window_secs: f64) -> Vec<(f64, Vec<f6
 
 /// Returns the window length in seconds. The result is normally `default_window_secs`. It is shorter if the run would
 /// otherwise have too few windows, and longer if the run would have too many.
-pub(super) fn window_seconds(timings: &Timings<'_>, maelstrom_window_secs: f64) -> f64 {
+pub(super) fn window_seconds(timings: &Timings<'_>, default_window_secs: f64) -> f64 {
     let operation_count: usize = timings.by_function.values().map(Vec::len).sum();
-    window_length(
+    window_seconds_from_totals(
         timings.end.as_secs_f64(),
         operation_count,
-        maelstrom_window_secs,
+        default_window_secs,
     )
 }
 
-fn window_length(run_seconds: f64, operation_count: usize, maelstrom_window_secs: f64) -> f64 {
+fn window_seconds_from_totals(
+    run_seconds: f64,
+    operation_count: usize,
+    default_window_secs: f64,
+) -> f64 {
     let (lower_bound, upper_bound) = TARGET_WINDOWS_RANGE;
     let target_windows =
         (operation_count as f64 / TARGET_OPERATIONS_PER_WINDOW).clamp(lower_bound, upper_bound);
     let lengths = [30.0, 10.0, 5.0, 2.0, 1.0, 0.5, 0.2, 0.1];
-    let fits =
-        |length: &f64| *length <= maelstrom_window_secs && run_seconds / length >= target_windows;
-    let length = lengths.into_iter().find(fits).unwrap_or(0.1);
+    let is_short_enough =
+        |length: &f64| *length <= default_window_secs && run_seconds / length >= target_windows;
+    let length = lengths.into_iter().find(is_short_enough).unwrap_or(0.1);
     if run_seconds / length > MAX_WINDOWS {
         (run_seconds / MAX_WINDOWS).ceil()
     } else {
@@ -196,9 +200,9 @@ mod tests {
             (3.0, 30, 0.5),
             (0.0, 0, 0.1),
         ] {
-            let actual = window_length(seconds, operations, MAELSTROM_WINDOW_SECONDS);
+            let actual = window_seconds_from_totals(seconds, operations, MAELSTROM_WINDOW_SECONDS);
             assert_eq!(actual, length, "{seconds} s, {operations} operations");
         }
-        assert_eq!(window_length(3600.0, 9999, 10.0), 10.0);
+        assert_eq!(window_seconds_from_totals(3600.0, 9999, 10.0), 10.0);
     }
 }

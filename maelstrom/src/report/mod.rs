@@ -260,8 +260,8 @@ pub fn explain_first_anomaly(
             .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
         if let Some(table) = complete_log.filter(|_| has_cause) {
             let values = results.workload().values_to_trace();
-            for path in paths(history, table, &values) {
-                results.explain_further(Some(path));
+            for path_description in paths(history, table, &values) {
+                results.explain_further(Some(path_description));
             }
         }
     }
@@ -275,13 +275,13 @@ pub fn explain_first_anomaly(
 ///
 /// Returns an error if the messages cannot be read or parsed.
 pub fn read_messages(directory: &Path, history: &History) -> Result<Option<MessageTable>> {
-    let (log, journal) = (directory.join(MESSAGES_FILE), directory.join(NET_JOURNAL));
+    let (log, maelstrom_journal) = (directory.join(MESSAGES_FILE), directory.join(NET_JOURNAL));
     if log.is_file() {
         read_message_log(&log).map(Some)
-    } else if journal.is_dir() {
+    } else if maelstrom_journal.is_dir() {
         let record = RunDirectory::open(directory).record()?;
         let has_partitions = record.is_some_and(|record| !record.faults.is_empty());
-        read_net_journal(&journal, history, has_partitions).map(Some)
+        read_net_journal(&maelstrom_journal, history, has_partitions).map(Some)
     } else {
         Ok(None)
     }

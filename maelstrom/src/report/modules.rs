@@ -53,9 +53,10 @@ pub(crate) fn render_scripts(entry_module: &str, extra_modules: &[Module]) -> Ma
         // `sourceURL` names the module in error messages and debuggers.
         let text = format!("{rewritten_source}\n//# sourceURL=eddy/{name}\n");
         let comma = if imports.is_empty() { "" } else { "," };
-        let code = base64(text.as_bytes());
-        imports +=
-            &format!("{comma}\"eddy/{name}\":\"data:text/javascript;charset=utf-8;base64,{code}\"");
+        let encoded_source = base64(text.as_bytes());
+        imports += &format!(
+            "{comma}\"eddy/{name}\":\"data:text/javascript;charset=utf-8;base64,{encoded_source}\""
+        );
     }
     html! {
         script type="importmap" { (PreEscaped(format!("{{\"imports\":{{{imports}}}}}"))) }

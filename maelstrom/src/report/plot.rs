@@ -141,12 +141,12 @@ impl Plot {
         self.add_legend_entry(series);
     }
 
-    /// Draws points, and connects consecutive points that are at most `gap_max` seconds apart.
-    pub fn draw_connected_points(&mut self, series: &Series, gap_max: f64) {
+    /// Draws points, and connects consecutive points that are at most `max_gap` seconds apart.
+    pub fn draw_connected_points(&mut self, series: &Series, max_gap: f64) {
         let mut path = String::new();
         let mut previous_x = None;
         for &point in &series.points {
-            let is_connected = previous_x.is_some_and(|previous_x| point.0 - previous_x <= gap_max);
+            let is_connected = previous_x.is_some_and(|previous_x| point.0 - previous_x <= max_gap);
             let command = if is_connected { 'L' } else { 'M' };
             append_command(&mut path, command, self.to_pixels(point));
             previous_x = Some(point.0);

@@ -62,8 +62,10 @@ impl Assessment {
         if passed_count * MAX_RUNS_PER_VERDICT < runs.len() {
             // Maelstrom's checker sometimes crashes on a history that Eddy's checker accepts. If that happened in any
             // run, report the crash as the reason.
-            let unchecked_run = runs.iter().find(|run| run.is_valid_in_eddy);
-            if let Some(Outcome::Inconclusive(reason)) = unchecked_run.map(RunResult::outcome) {
+            let run_with_checker_crash = runs.iter().find(|run| run.is_valid_in_eddy);
+            if let Some(Outcome::Inconclusive(reason)) =
+                run_with_checker_crash.map(RunResult::outcome)
+            {
                 return Assessment::Inconclusive(reason);
             }
             let runs = counted(runs.len(), "run");
@@ -171,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn overload_excuses_only_latency_and_only_for_our_solution() {
+    fn only_high_latency_in_our_solution_is_excused_by_overload() {
         // Challenge 3d allows 30 msgs/op and a maximum latency of 600 ms. Every case exceeds the latency limit. With
         // two cores, a load average of 4 counts as overload.
         for (is_ours, load_average, msgs_per_op, expected) in [

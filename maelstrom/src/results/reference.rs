@@ -104,17 +104,17 @@ impl Reference {
 impl ReferenceRun {
     /// Extracts the metrics that `eddy scorecard` and the rankings show.
     pub(crate) fn from_result(run: &RunResult) -> ReferenceRun {
-        let value = |metric: Metric| {
+        let rounded_value = |metric: Metric| {
             let value = run.metrics()?.values.get(&metric)?;
             Some((value * 1e5).round() / 1e5)
         };
         ReferenceRun {
             seed: run.seed,
             correct: run.bug_reason().is_none(),
-            ok_fraction: value(Metric::Ok),
-            msgs_per_op: value(Metric::MsgsPerOp),
-            median_ms: value(Metric::Median),
-            max_ms: value(Metric::Max),
+            ok_fraction: rounded_value(Metric::Ok),
+            msgs_per_op: rounded_value(Metric::MsgsPerOp),
+            median_ms: rounded_value(Metric::Median),
+            max_ms: rounded_value(Metric::Max),
         }
     }
 

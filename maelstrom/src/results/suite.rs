@@ -212,9 +212,9 @@ impl SuiteResult {
     /// Returns a note for the user if the suite is solved but Maelstrom's checker would crash on some of the histories.
     fn checker_caveat(&self) -> Option<String> {
         // `is_valid_in_eddy` marks a history that Eddy's checker accepts but Maelstrom's checker crashes on.
-        let unchecked_runs = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
-        let cause = first_statement(unchecked_runs().next()?.explanation.as_deref()?)?;
-        let (count, total) = (unchecked_runs().count(), self.runs.len());
+        let runs_without_verdict = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
+        let cause = first_statement(runs_without_verdict().next()?.explanation.as_deref()?)?;
+        let (count, total) = (runs_without_verdict().count(), self.runs.len());
         (self.assessment() == Assessment::Solved).then(|| {
             format!("Maelstrom would give no verdict on {count} of {total} runs: {cause}.")
         })

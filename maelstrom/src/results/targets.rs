@@ -58,10 +58,10 @@ pub(super) fn missed_targets(
     target_label: &str,
 ) -> Vec<String> {
     let describe_miss = |(metric, &target): (&Metric, &f64)| {
-        let metrics_lacking_value = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
+        let incomplete_metrics = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
             !metrics.values.contains_key(metric) && !metrics.unmeasured.contains(metric)
         });
-        if let Some(metrics) = metrics_lacking_value {
+        if let Some(metrics) = incomplete_metrics {
             return Some(missing_metric_message(metric, metrics));
         }
         let value = worst_value(runs, metric).filter(|&v| !metric.is_within(v, target))?;

@@ -63,7 +63,7 @@ pub struct Console {
     shows_progress: bool,
     verbosity: Verbosity,
     operation_count: usize,
-    failure_count: usize,
+    not_ok_count: usize,
     faults: Faults,
 }
 
@@ -82,7 +82,7 @@ impl Console {
                 && io::stderr().is_terminal(),
             verbosity,
             operation_count: 0,
-            failure_count: 0,
+            not_ok_count: 0,
             faults: Faults::default(),
         }
     }
@@ -170,7 +170,7 @@ impl Console {
         let counts = format!(
             "{}, {} not ok",
             counted(self.operation_count, "operation"),
-            self.failure_count
+            self.not_ok_count
         );
         if elapsed + Duration::from_secs(1) >= total {
             return format!("{counts}, waiting for the last ones");
@@ -197,7 +197,7 @@ impl Observer for Console {
         }
         match (operation.is_client(), operation.kind) {
             (true, Kind::Invoke) => self.operation_count += 1,
-            (true, Kind::Fail | Kind::Info) => self.failure_count += 1,
+            (true, Kind::Fail | Kind::Info) => self.not_ok_count += 1,
             (true, Kind::Ok) => {}
             (false, _) => self.faults.observe(operation),
         }

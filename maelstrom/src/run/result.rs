@@ -25,14 +25,17 @@ use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
 /// Returns the same errors as [`perform_run`]. The caller can convert such an error to a `RunResult` with
 /// [`result_from_error`].
 pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    let finished = perform_run(spec, seed, Verbosity::Quiet)?;
-    for problem in &finished.write_errors {
-        eprint_line(format_args!("{}: {problem}", finished.directory.display()));
+    let finished_run = perform_run(spec, seed, Verbosity::Quiet)?;
+    for problem in &finished_run.write_errors {
+        eprint_line(format_args!(
+            "{}: {problem}",
+            finished_run.directory.display()
+        ));
     }
-    if finished.is_interrupted {
+    if finished_run.is_interrupted {
         return Err(Interrupted.into());
     }
-    Ok(finished.to_result())
+    Ok(finished_run.to_result())
 }
 
 /// Simulates a run without writing it to the store.
@@ -108,9 +111,9 @@ impl FinishedRun {
 ///
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
-    let record = record(plan, &plan.test.config.command()?);
+    let run_record = record(plan, &plan.test.config.command()?);
     // `store` returns the path of a file in the run's directory, so remove the file name afterward.
-    let mut path = run.store(Path::new("store"), &record, Some(report::write))?;
+    let mut path = run.store(Path::new("store"), &run_record, Some(report::write))?;
     path.pop();
     Ok(path)
 }

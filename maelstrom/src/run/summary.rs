@@ -184,14 +184,14 @@ impl Summary<'_> {
     /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's own diagnosis of the anomaly comes
     /// first, and the checkers' reports come last.
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
-        let explanation = self.results.diagnosis().into_iter();
-        let explanation_lines = explanation.flat_map(|explanation| {
-            [explanation.headline()]
+        let diagnosis = self.results.diagnosis().into_iter();
+        let diagnosis_lines = diagnosis.flat_map(|diagnosis| {
+            [diagnosis.headline()]
                 .into_iter()
-                .chain(explanation.lines())
-                .chain(explanation.replay_summary())
+                .chain(diagnosis.lines())
+                .chain(diagnosis.replay_summary())
         });
-        let mut lines: Vec<String> = explanation_lines.map(|line| truncate_line(&line)).collect();
+        let mut lines: Vec<String> = diagnosis_lines.map(|line| truncate_line(&line)).collect();
         lines.extend(self.last_adversary_moves());
         lines.extend(self.results.log_lines());
         let reasons = self.results.reasons().unwrap_or_default();
@@ -211,7 +211,7 @@ impl Summary<'_> {
             .results
             .diagnosis()
             .into_iter()
-            .flat_map(|explanation| &explanation.events);
+            .flat_map(|diagnosis| &diagnosis.events);
         let end_time = events.map(|event| event.at).max();
         let mut moves = eddy_bench::trace::adversary_moves(self.run.history);
         moves.retain(|adversary_move| Some(adversary_move.at) <= end_time);

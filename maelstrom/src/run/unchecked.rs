@@ -12,34 +12,34 @@ use eddy_bench::host::Interrupts;
 /// Stores the verdict `unknown`, along with instructions for checking the run later. Returns the content of
 /// `results.json` and a message that explains the verdict.
 ///
-/// `is_interrupted` is true if the user interrupted the run itself. It is false if the run finished and the user
-/// interrupted only the checkers.
+/// `was_run_interrupted` is true if the user interrupted the run itself. It is false if the run finished and the
+/// user interrupted only the checkers.
 pub fn write_unknown_verdict(
     run: &RunDirectory,
     record: &RunRecord,
-    is_interrupted: bool,
+    was_run_interrupted: bool,
 ) -> (serde_json::Value, String) {
     let reason = format!(
         "interrupted before the checkers finished; check the recorded history with: eddy analyze {}",
         run.path().display()
     );
     // Ignore a write failure, because the reason is also printed on the console.
-    let write_result = run.write_unchecked(record, is_interrupted, &reason);
+    let write_result = run.write_unchecked(record, was_run_interrupted, &reason);
     (write_result.unwrap_or_default(), reason)
 }
 
 /// Registers an exit hook, which runs if the user quits before the checkers finish. The hook stores and prints the
-/// verdict `unknown`. `is_interrupted` has the same meaning as in `write_unknown_verdict`.
+/// verdict `unknown`. `was_run_interrupted` has the same meaning as in `write_unknown_verdict`.
 pub fn install_exit_hook(
     interrupts: &Interrupts,
     run: &RunDirectory,
     record: &RunRecord,
-    is_interrupted: bool,
+    was_run_interrupted: bool,
     output: Output,
 ) {
     let (run, record) = (run.reopen(), record.clone());
     interrupts.set_exit_hook(move || {
-        let (json, reason) = write_unknown_verdict(&run, &record, is_interrupted);
+        let (json, reason) = write_unknown_verdict(&run, &record, was_run_interrupted);
         // Update the `latest` symlinks to point to this run. Ignore any warnings from that, because the process is
         // about to exit.
         run.link_latest();

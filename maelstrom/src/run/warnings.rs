@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use eddy_bench::runner::{Warning, WarningKind};
 
 /// The maximum number of node names in one line of the summary.
-const LISTED_NODES_MAX: usize = 3;
+const MAX_LISTED_NODES: usize = 3;
 
 /// Returns one line for each kind of warning. The line gives the total count, the affected nodes and a description of
 /// the first occurrence.
@@ -28,11 +28,11 @@ pub(super) fn summarize_by_kind(warnings: &[Warning]) -> Vec<String> {
             .collect();
         let node_list = match nodes.len() {
             0 => String::new(),
-            1..=LISTED_NODES_MAX => format!(" ({})", nodes.join(", ")),
+            1..=MAX_LISTED_NODES => format!(" ({})", nodes.join(", ")),
             node_count => format!(
                 " ({} and {} other nodes)",
-                nodes[..LISTED_NODES_MAX - 1].join(", "),
-                node_count - LISTED_NODES_MAX + 1
+                nodes[..MAX_LISTED_NODES - 1].join(", "),
+                node_count - MAX_LISTED_NODES + 1
             ),
         };
         format!(

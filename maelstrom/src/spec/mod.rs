@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn node_names_follow_options_and_default_to_n1_through_n5() {
+    fn node_names_come_from_the_options_or_default_to_n1_through_n5() {
         for (arguments, nodes) in [
             ("", "n1 n2 n3 n4 n5"),
             ("--node-count 2", "n0 n1"),

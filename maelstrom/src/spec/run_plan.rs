@@ -42,7 +42,7 @@ const PARTITIONED_FRACTION_RANGE: RangeInclusive<f64> = 0.1..=0.75;
 
 /// In a real-time run, nodes report their state only if the workload has at most this many operations per second. At
 /// higher rates, reporting would distort the latencies.
-const STATE_REPORTING_RATE_MAX: f64 = 20.0;
+const MAX_RATE_FOR_STATE_REPORTING: f64 = 20.0;
 
 /// The parameters of one run of a test.
 pub struct RunPlan<'a> {
@@ -74,8 +74,8 @@ impl TestSpec {
     /// Returns an error if the user interrupts the run, the program cannot be simulated, or the workload cannot run
     /// with the test's reduction.
     pub fn simulate(&self, seed: Seed) -> Result<Run> {
-        let run = RunPlan::new(self, seed).map_err(Error::msg)?;
-        run.simulate(run.runner_plan())
+        let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
+        run_plan.simulate(run_plan.runner_plan())
     }
 
     /// Returns whether the run with `seed` exercises both partitions and recovery. A test without partitions has
@@ -88,9 +88,9 @@ impl TestSpec {
             return true;
         }
         // If planning fails, return true. The error is reported later, when the run is attempted.
-        RunPlan::new(self, seed).ok().is_none_or(|run| {
+        RunPlan::new(self, seed).ok().is_none_or(|run_plan| {
             let time_partitioned =
-                Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
+                Nemesis::new(run_plan.schedules()).time_partitioned(nodes, seed, *time_limit);
             PARTITIONED_FRACTION_RANGE.contains(&time_partitioned.div_duration_f64(*time_limit))
         })
     }
@@ -103,7 +103,7 @@ impl RunPlan<'_> {
     ///
     /// Returns an error if the test's reduction is incompatible with the workload or the timed commands.
     pub fn new(test: &TestSpec, seed: Seed) -> Result<RunPlan<'_>, String> {
-        let mut run = RunPlan {
+        let mut run_plan = RunPlan {
             test,
             seed,
             settings: test.settings.clone(),
@@ -114,23 +114,24 @@ impl RunPlan<'_> {
         };
         if test.config.swarm {
             let swarm_sample = test.swarm().sample(seed);
-            run.fault_free_tail = swarm_sample.fault_free_tail();
-            run.latency = swarm_sample.latency();
-            run.settings = Settings {
-                latency: run.latency.mean(),
+            run_plan.fault_free_tail = swarm_sample.fault_free_tail();
+            run_plan.latency = swarm_sample.latency();
+            run_plan.settings = Settings {
+                latency: run_plan.latency.mean(),
                 ..test.settings_for_cluster(swarm_sample.nodes, swarm_sample.clients_per_node())
             };
             // In some samples, the only requests come from the adversary, a nemesis that also acts as a client.
             if swarm_sample.has_adversary() && swarm_sample.rate() == 0.0 {
-                run.settings.rate = 0.0;
+                run_plan.settings.rate = 0.0;
             }
-            run.swarm_sample = Some(swarm_sample);
+            run_plan.swarm_sample = Some(swarm_sample);
         }
         if let Some(reduction) = &test.config.shrunk {
-            run.apply_reduction(reduction)
+            run_plan
+                .apply_reduction(reduction)
                 .map_err(|problem| format!("--shrunk {reduction}: {problem}"))?;
         }
-        Ok(run)
+        Ok(run_plan)
     }
 
     fn apply_reduction(&mut self, reduction: &Reduction) -> Result<(), String> {
@@ -260,7 +261,7 @@ impl RunPlan<'_> {
     /// Returns the host that runs the nodes in real time.
     pub fn process_host(&self, log_dir: &Path) -> Result<ProcessHost> {
         let host = ProcessHost::new(self.test.config.command()?, &self.settings.nodes, log_dir)?;
-        Ok(host.watch_states(self.settings.rate <= STATE_REPORTING_RATE_MAX))
+        Ok(host.watch_states(self.settings.rate <= MAX_RATE_FOR_STATE_REPORTING))
     }
 
     /// Returns the official suites that this run matches. An *official suite* is one of Fly.io's challenges, with its
@@ -400,13 +401,14 @@ mod tests {
         let (mut cluster_sizes, mut clients_per_node) = (BTreeSet::new(), BTreeSet::new());
         let mut faults = BTreeSet::new();
         for seed in 0..50 {
-            let run = RunPlan::new(&test, Seed(seed)).unwrap();
-            clients_per_node.insert(run.settings.concurrency / run.settings.nodes.len());
-            assert!(run.latency.mean() <= Duration::from_millis(20));
-            cluster_sizes.insert(run.settings.nodes.len());
+            let run_plan = RunPlan::new(&test, Seed(seed)).unwrap();
+            clients_per_node.insert(run_plan.settings.concurrency / run_plan.settings.nodes.len());
+            assert!(run_plan.latency.mean() <= Duration::from_millis(20));
+            cluster_sizes.insert(run_plan.settings.nodes.len());
             let first_word = |text: &String| text.split(' ').next().unwrap().to_owned();
             faults.insert(
-                run.fault_descriptions()
+                run_plan
+                    .fault_descriptions()
                     .iter()
                     .map(first_word)
                     .collect::<Vec<_>>()

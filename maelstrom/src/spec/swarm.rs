@@ -57,9 +57,10 @@ impl TestSpec {
         let mut excluded_kinds = FaultKind::ALL.to_vec();
         excluded_kinds.retain(|kind| !allowed_kinds.contains(kind));
         // `is_made_by_adversary` identifies the network faults, because the adversary injects those kinds of faults.
+        let has_network_faults = allowed_kinds.iter().any(|kind| kind.is_made_by_adversary());
         let adversary_fraction = if self.config.adversary().is_none() {
             0.0
-        } else if allowed_kinds.iter().any(|kind| kind.is_made_by_adversary()) {
+        } else if has_network_faults {
             ADVERSARY_SEED_FRACTION
         } else {
             1.0

@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn official_tests_are_preferred_for_other_programs() {
+    fn filter_prefers_official_challenges() {
         let select = |name| Suite::filter_for_other_program(Suite::named(name).unwrap());
         assert_eq!(names(&select("broadcast")), names(&select("3")));
         assert_eq!(
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn workload_metric_is_read_by_name_and_nil_is_unmeasured() {
+    fn workload_metric_is_read_by_name_and_nil_means_unmeasured() {
         let results = crate::edn::parse(
             "{:valid? true, :workload {:valid? true, :split-brain-ms 0.0, :failover-median-ms nil}}",
         );

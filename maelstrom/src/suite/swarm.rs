@@ -165,12 +165,12 @@ mod tests {
 
     /// Returns the distinct fault lists that the strategies use on five nodes, sorted and separated by ` | `. A
     /// strategy without faults contributes an empty list.
-    fn fault_lists(requested: &[&str], has_partitions: bool) -> String {
+    fn fault_lists(requested: &[&str], must_tolerate_partitions: bool) -> String {
         let requirements = Requirements {
             scale: Scale::SMALL,
             nodes: 5,
             faults: requested.iter().map(ToString::to_string).collect(),
-            must_tolerate_partitions: has_partitions,
+            must_tolerate_partitions,
         };
         let lists: BTreeSet<String> = requirements
             .rotation()
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn loss_is_injected_only_with_partitions_and_kills_only_on_request() {
+    fn messages_are_lost_only_with_partitions_and_nodes_are_killed_only_on_request() {
         assert_eq!(fault_lists(&[], false), " | delay");
         assert_eq!(fault_lists(&["kill"], false), " | delay,kill");
         assert_eq!(

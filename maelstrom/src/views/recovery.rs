@@ -101,12 +101,12 @@ impl Recoveries<'_> {
         })
     }
 
-    fn checked_recoveries(&self) -> impl Iterator<Item = &Recovery> {
+    fn recovery_results(&self) -> impl Iterator<Item = &Recovery> {
         self.0.iter().filter_map(|run| run.recovery.as_ref())
     }
 
     fn count_with_status(&self, status: RecoveryStatus) -> usize {
-        self.checked_recoveries()
+        self.recovery_results()
             .filter(|recovery| recovery.status == status)
             .count()
     }
@@ -125,7 +125,7 @@ impl Recoveries<'_> {
 
     /// Returns one entry per outage, whether or not the failover succeeded.
     fn failover_attempts(&self) -> impl Iterator<Item = &Failover> {
-        self.checked_recoveries()
+        self.recovery_results()
             .flat_map(|recovery| &recovery.failovers)
     }
 

@@ -23,7 +23,7 @@ const MAX_LISTED_SEEDS: usize = 8;
 const MAX_EXPLANATION_LINES: usize = 6;
 
 /// The maximum length of an explanation line, in characters.
-const LINE_CHARS_MAX: usize = 600;
+const MAX_LINE_CHARS: usize = 600;
 
 /// The report for one test that was run with several seeds.
 pub struct Report<'a> {
@@ -185,7 +185,7 @@ impl Report<'_> {
             lines.push(format!("warning: {}: {}", kind.label(), seed_list(&runs)));
             if let Some(warning) = runs[0].warning(kind).filter(|_| kind.proves_bug()) {
                 // `warning.first` describes the first occurrence of the warning.
-                lines.push(format!("  {}", cut_off(&warning.first, LINE_CHARS_MAX)));
+                lines.push(format!("  {}", cut_off(&warning.first, MAX_LINE_CHARS)));
                 lines.extend(
                     runs[0]
                         .replay_command
@@ -291,7 +291,7 @@ fn anomaly_lines(name: &str, runs: &[&RunResult]) -> String {
     let mut lines = vec![format!("{name}: {}", seed_list(runs))];
     let explanation = explanation(first).unwrap_or_default();
     let excerpt = explanation.lines().take(MAX_EXPLANATION_LINES);
-    lines.extend(excerpt.map(|line| cut_off(line, LINE_CHARS_MAX)));
+    lines.extend(excerpt.map(|line| cut_off(line, MAX_LINE_CHARS)));
     if explanation.lines().count() > MAX_EXPLANATION_LINES {
         lines.push("…".to_owned());
     }

@@ -200,7 +200,7 @@ impl SwarmReport<'_> {
     }
 
     fn coverage_text(&self) -> String {
-        let range = |[low, high]: [usize; 2]| {
+        let format_range = |[low, high]: [usize; 2]| {
             if low == high {
                 low.to_string()
             } else {
@@ -222,9 +222,9 @@ impl SwarmReport<'_> {
                 strategy_coverage.strategy.to_owned(),
                 strategy_coverage.runs.to_string(),
                 strategy_coverage.preempted.to_string(),
-                range(strategy_coverage.nodes),
-                range(strategy_coverage.clients_per_node),
-                range(strategy_coverage.latency_ms),
+                format_range(strategy_coverage.nodes),
+                format_range(strategy_coverage.clients_per_node),
+                format_range(strategy_coverage.latency_ms),
                 strategy_coverage.operations.to_string(),
             ]);
             faults.extend(strategy_coverage.faults);

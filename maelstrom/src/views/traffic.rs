@@ -65,13 +65,13 @@ impl Report<'_> {
     /// Returns the names of the challenges that the run failed because of waiting. That is, the slowest value would
     /// have met the challenge's latency limit if the nodes had forwarded the value sooner.
     fn challenges_failed_due_to_waiting(&self) -> Vec<&str> {
-        let is_failed = |suite: &&Suite| {
+        let failed_due_to_waiting = |suite: &&Suite| {
             self.slowest_path()
                 .is_some_and(|path| waits_too_long(path, suite))
         };
         self.challenges
             .iter()
-            .filter(is_failed)
+            .filter(failed_due_to_waiting)
             .map(Suite::short_name)
             .collect()
     }

@@ -100,8 +100,8 @@ impl Supervisor {
         platform::Supervisor::new(cpu_time).map(Supervisor)
     }
 
-    /// Mounts `directory` for this supervisor's guests. `name` is the path at which the guests see the directory. That
-    /// path must have a single component (for example, `/data`), and does not have to exist on the host.
+    /// Makes `directory` visible to this supervisor's guests at `guest_path`. That path must have a single component
+    /// (for example, `/data`), and does not have to exist on the host.
     ///
     /// A guest's view of the directory does not depend on the directory's real location or on real time. Files have
     /// virtual timestamps, and are listed in the same order on every file system.
@@ -109,8 +109,8 @@ impl Supervisor {
     /// # Errors
     ///
     /// Returns [`Error::System`] if the directory cannot be read.
-    pub fn mount(&self, directory: &Path, name: &Path) -> Result<(), Error> {
-        self.0.mount(directory, name)
+    pub fn mount(&self, directory: &Path, guest_path: &Path) -> Result<(), Error> {
+        self.0.mount(directory, guest_path)
     }
 
     /// Redirects the guests' temporary files from `/tmp` to `directory`. The caller should also pass `directory` to

@@ -202,17 +202,17 @@ fn commands_report_the_expected_seeds_assessment_and_exit_code() {
             "{name}"
         );
 
-        let [test, scorecard, _, workload] = &outputs;
+        let [challenge_test, scorecard, _, workload_test] = &outputs;
         let suite: Json = serde_json::from_str(&test_dir.read("suite.json")).unwrap();
         let challenge_results = [
-            &test.json()["challenges"][0],
+            &challenge_test.json()["challenges"][0],
             &scorecard.json()["challenges"][0],
             &suite[0],
         ];
         for result in challenge_results {
             assert_eq!(result["status"], case.assessment, "{name}: {result}");
         }
-        for result in challenge_results.into_iter().chain([&workload.json()]) {
+        for result in challenge_results.into_iter().chain([&workload_test.json()]) {
             let runs = result["runs"].as_array().unwrap();
             let seeds: Json = runs.iter().map(|run| run["seed"].clone()).collect();
             assert_eq!(seeds, json!(case.expected_seeds), "{name}: {result}");

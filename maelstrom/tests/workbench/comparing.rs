@@ -116,7 +116,7 @@ pub(crate) fn create_test_directory() -> TempDir {
 }
 
 /// Runs Eddy and asserts its exit code. Returns stderr if the code is 254 (a usage error), and stdout otherwise.
-pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, code: i32) -> String {
+pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, expected_code: i32) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(arguments.split(' '))
         .current_dir(dir.path())
@@ -126,8 +126,12 @@ pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, code: i32) -> String {
         .unwrap();
     let [stdout, stderr] =
         [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
-    assert_eq!(output.status.code(), Some(code), "{stdout}{stderr}");
-    if code == 254 { stderr } else { stdout }
+    assert_eq!(
+        output.status.code(),
+        Some(expected_code),
+        "{stdout}{stderr}"
+    );
+    if expected_code == 254 { stderr } else { stdout }
 }
 
 /// Returns whether Python nodes can be simulated here. If not, also reports the calling test as skipped.

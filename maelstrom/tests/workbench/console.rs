@@ -201,7 +201,7 @@ fn help_lists_workloads_and_shows_examples() {
 }
 
 #[test]
-fn missing_store_has_a_helpful_error() {
+fn missing_store_causes_a_helpful_error() {
     let eddy = Eddy::new();
     for command in ["serve", "list"] {
         eddy.run(command)

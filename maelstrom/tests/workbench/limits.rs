@@ -19,11 +19,11 @@ echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 
 /// Starts a shell, runs the commands in `setup`, and then runs Eddy with `arguments` in the same shell.
 fn run_with_shell_setup(eddy: &Eddy, setup: &str, arguments: &str) -> ProcessOutput {
-    let run = eddy.command(arguments);
+    let eddy_command = eddy.command(arguments);
     let output = Command::new("/bin/sh")
         .args(["-c", &format!("{setup}; exec \"$0\" \"$@\"")])
-        .arg(run.get_program())
-        .args(run.get_args())
+        .arg(eddy_command.get_program())
+        .args(eddy_command.get_args())
         .current_dir(eddy.path("."))
         .output();
     ProcessOutput::from(output.unwrap())
@@ -33,8 +33,8 @@ fn run_with_shell_setup(eddy: &Eddy, setup: &str, arguments: &str) -> ProcessOut
 /// address space is limited to 2 GB.
 fn run_script_node(eddy: &Eddy, script: &str) -> ProcessOutput {
     fs::write(eddy.path("node.sh"), format!("{INIT_HANDLER}{script}")).unwrap();
-    let test = "test -q -w echo --node-count 1 --time-limit 1000 --bin /bin/sh -- node.sh";
-    run_with_shell_setup(eddy, "ulimit -v 2000000", test)
+    let arguments = "test -q -w echo --node-count 1 --time-limit 1000 --bin /bin/sh -- node.sh";
+    run_with_shell_setup(eddy, "ulimit -v 2000000", arguments)
 }
 
 #[test]
@@ -101,8 +101,9 @@ fn out_of_range_options_are_rejected() {
         ("-w jobs --capacities 1,10000000000", SLOTS),
         ("-w jobs --load 1e300", JOBS_PER_SECOND),
     ] {
-        let test = format!("test -w echo --bin NODE {options}");
-        run_with_shell_setup(&eddy, "ulimit -v 2000000", &test).expect(254, &[&limit.to_string()]);
+        let arguments = format!("test -w echo --bin NODE {options}");
+        run_with_shell_setup(&eddy, "ulimit -v 2000000", &arguments)
+            .expect(254, &[&limit.to_string()]);
     }
     assert!(!eddy.path("store").exists());
 }
@@ -131,8 +132,8 @@ fn flood_of_unread_messages_aborts_the_run_and_truncates_the_log() {
 #[test]
 fn control_characters_in_node_output_are_escaped() {
     let eddy = Eddy::new();
-    let test = run_script_node(&eddy, r"printf 'panic: \033[2J\n' >&2; exit 2");
-    test.expect(255, &[r"Its last error: panic: \u001b[2J"]);
+    let run = run_script_node(&eddy, r"printf 'panic: \033[2J\n' >&2; exit 2");
+    run.expect(255, &[r"Its last error: panic: \u001b[2J"]);
     for command in ["list", "analyze"] {
         let text = eddy.run(command).text;
         assert!(

@@ -129,7 +129,7 @@ fn cluster_can_be_controlled_over_http() {
 }
 
 #[test]
-fn idle_cluster_keeps_running_and_warns_that_checkers_ignore_a_request() {
+fn idle_cluster_keeps_running_and_warns_about_an_unchecked_request() {
     let eddy = Eddy::new();
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 20");
     let near_zero_rate = json!({ "do": "traffic", "rate": 1e-9 });
@@ -204,7 +204,7 @@ fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
 
 /// `--from` and `--at` replay a stored run up to the given second, and then hand control to the user.
 #[test]
-fn stored_run_is_replayed_and_changed_replies_are_reported() {
+fn replay_of_a_stored_run_reports_replies_that_differ() {
     let eddy = Eddy::new();
     let run = "test -w echo --bin NODE --node-count 2 --rate 20 --time-limit 3 --seed 4";
     eddy.run(run).expect(0, &["looks good"]);
@@ -247,7 +247,7 @@ fn stored_run_is_replayed_and_changed_replies_are_reported() {
 
 /// Returns the path of a binary from this Cargo workspace. If the binary has not been built, reports the test as
 /// skipped and returns `None`.
-fn challenge_binary(name: &str) -> Option<PathBuf> {
+fn workspace_binary(name: &str) -> Option<PathBuf> {
     let path = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
     if !path.is_file() {
         eddy_bench::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
@@ -258,7 +258,7 @@ fn challenge_binary(name: &str) -> Option<PathBuf> {
 /// Starts a browser, and a cluster that runs the named challenge's binary. Returns `None` if the browser or the binary
 /// is missing.
 fn start_with_browser(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> {
-    let program = challenge_binary(name)?;
+    let program = workspace_binary(name)?;
     let browser = Browser::open()?;
     // `Cluster::start` splits the options at spaces, and the program's path may contain spaces. The symlink provides a
     // path without spaces.
@@ -279,7 +279,7 @@ fn current_leader(state: &Json) -> Option<String> {
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn browser_shows_raft_votes_commits_and_failover() {
-    if challenge_binary("glomers-book").is_none() {
+    if workspace_binary("glomers-book").is_none() {
         return;
     }
     let Some(mut page) = Browser::open() else {

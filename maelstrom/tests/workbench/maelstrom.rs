@@ -102,7 +102,7 @@ fn assert_output((code, text): (i32, String), expected_code: i32, parts: &[&str]
 }
 
 #[test]
-fn maelstrom_runs_can_be_inspected_like_eddy_runs() {
+fn eddy_subcommands_can_inspect_a_maelstrom_run() {
     let dir = TestDirectory::new();
     fs::write(dir.path("recorded/timeline.html"), "Maelstrom's").unwrap();
     let (first_run, second_run) = ("20260101T000001.000Z", "20260101T000002.000Z");
@@ -136,7 +136,7 @@ fn maelstrom_runs_can_be_inspected_like_eddy_runs() {
 }
 
 #[test]
-fn node_crash_prints_the_error_and_writes_a_report() {
+fn node_crash_is_reported_with_its_cause() {
     let dir = TestDirectory::with_log("crash.txt", "jepsen.log");
     let cause = "Node n0 crashed with exit status 1. Its last error: Traceback (most recent call last): \
                  KeyError: 'mesage'";

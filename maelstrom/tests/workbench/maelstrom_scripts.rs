@@ -49,7 +49,7 @@ fn stored_results_are_complete_before_the_last_line_is_printed() {
 }
 
 #[test]
-fn run_succeeds_with_a_warning_if_latest_is_not_a_link() {
+fn run_succeeds_with_a_warning_if_store_latest_is_not_a_symlink() {
     let eddy = Eddy::new();
     for directory in ["store/latest", "store/current", "store/echo/latest"] {
         fs::create_dir_all(eddy.path(directory)).unwrap();

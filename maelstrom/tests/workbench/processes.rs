@@ -123,18 +123,18 @@ pub(super) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>
 /// block the process.
 pub(super) struct EddyProcess {
     child: Child,
-    output: PathBuf,
+    output_path: PathBuf,
 }
 
 impl EddyProcess {
     pub(super) fn start(eddy: &Eddy, arguments: &str) -> EddyProcess {
-        let output = eddy.path("output.txt");
-        let file = File::create(&output).expect("a file can be created");
+        let output_path = eddy.path("output.txt");
+        let file = File::create(&output_path).expect("a file can be created");
         let stderr_file = file.try_clone().expect("a file can be shared");
         let mut command = eddy.command(arguments);
         command.stdout(file).stderr(stderr_file);
         let child = command.spawn().expect("eddy runs");
-        EddyProcess { child, output }
+        EddyProcess { child, output_path }
     }
 
     /// Sends a signal, such as `-INT`.
@@ -157,7 +157,7 @@ impl EddyProcess {
         let status = wait_for("eddy to exit", exit_status);
         ProcessOutput {
             code: status.code(),
-            text: std::fs::read_to_string(&self.output).expect("the output is text"),
+            text: std::fs::read_to_string(&self.output_path).expect("the output is text"),
         }
     }
 }
@@ -211,7 +211,7 @@ fn unrunnable_program_and_bad_arguments_are_reported() {
 }
 
 #[test]
-fn node_exit_aborts_the_run_and_shows_its_last_output() {
+fn run_aborts_and_shows_the_last_output_if_a_node_exits() {
     let eddy = Eddy::new();
     let run = eddy.run("test -w echo --bin NODE --node-count 1 --time-limit 5 --rate 50 -- exit");
     run.expect(
@@ -435,7 +435,7 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
 }
 
 #[test]
-fn scheduled_command_after_the_time_limit_is_reported() {
+fn command_scheduled_past_the_time_limit_is_reported() {
     let eddy = Eddy::new();
     let schedule = r#"{"at":0.5,"do":"heal"}
 {"at":5,"do":"kill","node":"n0"}"#;

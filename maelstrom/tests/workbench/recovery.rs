@@ -58,7 +58,7 @@ fn run_gossip_test(eddy_options: &str, node_arguments: &str, expected_exit_code:
 }
 
 #[test]
-fn slow_gossip_fails_the_challenge_but_passes_the_swarm() {
+fn slow_recovery_fails_a_single_run_but_not_a_swarm() {
     if !can_simulate() {
         return;
     }

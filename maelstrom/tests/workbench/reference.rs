@@ -117,8 +117,9 @@ fn first_seed_matches_the_reference_results() {
         let seeds = reference_seeds(program.challenges[0]);
         assert_eq!(expected.runs.len(), seeds.len());
         expected.runs.truncate(1);
+        let is_final_solution = expected.is_hardened_solution();
         if LARGE_CHALLENGES.contains(&program.challenges[0])
-            && !expected.is_hardened_solution()
+            && !is_final_solution
             && !expected.is_one_file_solution()
         {
             // Skip the simulation, and compare only the program's name, arguments and challenges.

@@ -265,7 +265,7 @@ fn per_key_histories_and_anomaly_files_are_written() {
 }
 
 /// Returns the invocation and the completion of a read that starts at `start` and takes `latency`.
-fn read_operation(
+fn history_entries_for_read(
     start: Duration,
     latency: Duration,
     process_id: u64,
@@ -289,7 +289,7 @@ fn large_history_report_is_complete_and_bounded_in_size() {
     let value: Edn = "long ".repeat(200).into();
     let operations = (0..100_000u64).flat_map(|i| {
         let latency = Duration::from_nanos(1_000_000 + i.wrapping_mul(7_919_317) % 900_000_000);
-        read_operation(
+        history_entries_for_read(
             Duration::from_micros(200 * i),
             latency,
             i % 50,

@@ -128,7 +128,7 @@ fn merged_shards_match_a_single_process() {
 }
 
 #[test]
-fn merge_fails_on_a_failed_or_missing_shard() {
+fn merging_fails_if_a_shard_failed_or_is_missing() {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
     let files = run_three_shards(directory.path(), Some("7"));
     let merged = merge_results(&files);

@@ -152,7 +152,7 @@ fn simulation_hides_the_host_environment_and_removes_temporary_files() {
 }
 
 #[test]
-fn seeds_are_grouped_by_anomaly_and_one_run_is_kept() {
+fn failing_seeds_are_grouped_by_anomaly_and_one_run_is_stored() {
     let Some(eddy) = python_fixture() else { return };
     let options = "--nemesis partition --seeds 3..5 --json --junit seeds.xml";
     let mut command = eddy.command(&format!("{G_SET_TEST} {options} -- once"));
@@ -177,9 +177,10 @@ fn seeds_are_grouped_by_anomaly_and_one_run_is_kept() {
 
     let junit = fs::read_to_string(eddy.path("seeds.xml")).unwrap();
     assert!(junit.contains(&format!("tests=\"3\" failures=\"{}\"", report["failed"])));
-    let shard: Json = serde_json::from_slice(&fs::read(eddy.path("shard.jsonl")).unwrap()).unwrap();
-    assert_eq!(shard["runs"], 3);
-    assert_eq!(shard["failure"]["replay"], group["replay"]);
+    let summary: Json =
+        serde_json::from_slice(&fs::read(eddy.path("shard.jsonl")).unwrap()).unwrap();
+    assert_eq!(summary["runs"], 3);
+    assert_eq!(summary["failure"]["replay"], group["replay"]);
 }
 
 #[test]
@@ -192,8 +193,12 @@ fn shrinking_yields_a_replayable_run_with_one_lost_add() {
     let shrunk_run = eddy.run(&format!("{G_SET_TEST} {options} -- once"));
     shrunk_run.expect(1, &["SHRUNK in", "and 1 fault on 2 nodes", "--shrunk "]);
     let history = read_stored_file(&eddy, "history.edn");
-    let is_addition = |line: &&str| line.contains(":invoke") && line.contains(":add");
-    assert_eq!(history.lines().filter(is_addition).count(), 1, "{history}");
+    let is_add_invocation = |line: &&str| line.contains(":invoke") && line.contains(":add");
+    assert_eq!(
+        history.lines().filter(is_add_invocation).count(),
+        1,
+        "{history}"
+    );
 
     let arguments = shlex::split(replay_arguments(&shrunk_run.text)).unwrap();
     let replay = eddy.command("test").args(arguments).output().unwrap();
@@ -259,7 +264,7 @@ fn requests_overlap_even_with_zero_latency() {
 }
 
 #[test]
-fn partition_time_in_a_live_cluster_decides_the_verdict_and_the_run_is_replayable() {
+fn verdict_of_live_cluster_depends_on_partition_time_and_is_reproducible() {
     let Some(eddy) = python_fixture() else { return };
     let options = "--simulate -w g-set --bin ./node --node-count 2 --time-limit 3 --seed 1 -- once";
     // The test controls this cluster over HTTP, and requests one run for each partition time.

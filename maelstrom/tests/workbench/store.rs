@@ -75,7 +75,7 @@ fn stored_json_history_matches_the_export_except_for_the_edn_key() {
 }
 
 #[test]
-fn run_from_release_0_1_is_readable_and_is_exported_unchanged() {
+fn stored_run_from_release_0_1_is_readable_and_is_exported_unchanged() {
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/with-states");
     let eddy = Eddy::new();
     let run = "store/broadcast/20261227T000000.000+0000";

@@ -57,7 +57,7 @@ fn create_test_directory() -> TempDir {
 }
 
 #[test]
-fn suite_passes_options_to_maelstrom_and_reports_its_results() {
+fn suite_command_forwards_options_to_maelstrom_and_reports_the_results() {
     let dir = create_test_directory();
     let arguments = "suite echo --bench maelstrom --bin-dir . --json out.json -- --rate 7 -- -v";
     let (code, text) = run_eddy(dir.path(), arguments);
@@ -104,7 +104,7 @@ fn suite_passes_options_to_maelstrom_and_reports_its_results() {
 }
 
 #[test]
-fn commands_report_a_bug_that_maelstrom_missed() {
+fn eddy_reports_a_bug_that_maelstrom_missed() {
     let dir = create_test_directory();
     // The fake Maelstrom reports a valid run. But the transaction in its history reads the value 0, which was never
     // written, so the history proves a bug.
@@ -172,7 +172,7 @@ fn maelstrom_env_var_selects_the_harness_and_accepts_a_jar() {
 }
 
 #[test]
-fn eddy_and_check_script_find_maelstrom_on_the_path() {
+fn maelstrom_on_the_path_is_found_by_eddy_and_by_the_check_script() {
     let dir = create_test_directory();
     let path = std::env::var("PATH").unwrap();
     let path = format!("{}:{path}", dir.path().display());
@@ -252,7 +252,7 @@ fn exit_code_reflects_missed_goals_and_problems_with_maelstrom() {
 }
 
 #[test]
-fn unknown_suite_error_lists_the_available_suites() {
+fn error_for_an_unknown_suite_lists_the_available_suites() {
     let dir = create_test_directory();
     let (code, text) = run_eddy(dir.path(), "suite gossip");
     assert_eq!(code, Some(254), "{text}");
@@ -260,7 +260,7 @@ fn unknown_suite_error_lists_the_available_suites() {
 }
 
 #[test]
-fn missing_node_error_suggests_the_bin_dir_option() {
+fn error_for_a_missing_node_binary_suggests_the_bin_dir_option() {
     let dir = create_test_directory();
     let (code, text) = run_eddy(dir.path(), "suite broadcast-3a --bin-dir .");
     assert_eq!(code, Some(254), "{text}");
@@ -271,7 +271,7 @@ fn missing_node_error_suggests_the_bin_dir_option() {
 }
 
 #[test]
-fn symlinked_eddy_looks_for_nodes_next_to_its_real_binary() {
+fn symlinked_eddy_looks_for_node_binaries_next_to_its_real_binary() {
     let dir = create_test_directory();
     let real_directory = dir.path().join("archive");
     fs::create_dir(&real_directory).unwrap();

@@ -76,7 +76,7 @@ fn swarm_stops_at_a_failure_and_the_replay_shows_what_the_adversary_did() {
 }
 
 #[test]
-fn swarm_is_suggested_and_injects_only_the_faults_of_its_challenge() {
+fn swarm_is_suggested_on_success_and_its_faults_depend_on_the_challenge() {
     if !can_simulate() {
         return;
     }
@@ -126,7 +126,7 @@ fn run_real_time_swarm(dir: &TempDir, argument: &str) -> Json {
 }
 
 #[test]
-fn report_is_kept_for_a_real_time_failure() {
+fn real_time_swarm_keeps_the_report_of_a_failed_run() {
     let dir = create_test_directory();
     let result = run_real_time_swarm(&dir, "");
     assert_eq!(result["bench"], "eddy");

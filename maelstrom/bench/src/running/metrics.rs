@@ -137,17 +137,17 @@ impl Metrics {
             .iter()
             .any(|path| value_at(results, path).is_some());
         let latencies = history.ok_latencies(None);
-        let quantile = |quantile| {
+        let latency_at_quantile = |quantile| {
             if reports_stable_latency {
                 stable_latency(results, quantile)
             } else {
                 latencies.quantile_ms(quantile)
             }
         };
-        set_metric(Metric::Median, quantile(0.5));
-        set_metric(Metric::P95, quantile(0.95));
-        set_metric(Metric::P99, quantile(0.99));
-        set_metric(Metric::Max, quantile(1.0));
+        set_metric(Metric::Median, latency_at_quantile(0.5));
+        set_metric(Metric::P95, latency_at_quantile(0.95));
+        set_metric(Metric::P99, latency_at_quantile(0.99));
+        set_metric(Metric::Max, latency_at_quantile(1.0));
         let mut unmeasured = BTreeSet::new();
         let workload_results = results.get("workload").and_then(Value::as_map);
         for (key, value) in workload_results.into_iter().flatten() {

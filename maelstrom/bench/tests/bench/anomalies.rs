@@ -130,8 +130,8 @@ impl Example<'_> {
         options
             .consistency
             .extend(self.consistency_model().map(String::from));
-        let model = models::find(self.workload()).expect("the workload has a checker");
-        let analysis = model.check(&self.history(), &options);
+        let checker = models::find(self.workload()).expect("the workload has a checker");
+        let analysis = checker.check(&self.history(), &options);
         Some((analysis.verdict(), anomaly_names(&*analysis)))
     }
 }

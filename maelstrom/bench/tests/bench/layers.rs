@@ -46,7 +46,7 @@ fn imported_names(source: &str) -> Vec<String> {
 }
 
 #[test]
-fn imported_names_ignores_comments() {
+fn paths_in_comments_are_not_imports() {
     let source = "/// [`crate::a`]\nuse crate::b::C;\nuse crate::{d, e};";
     assert_eq!(imported_names(source), ["b", "d", "e"]);
 }

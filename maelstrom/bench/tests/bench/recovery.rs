@@ -33,11 +33,11 @@ fn warning_text(run: &Run, kind: WarningKind) -> Option<&str> {
 
 /// Asserts that the recovery check reported `status`, and that its explanation (`evidence`) contains `expected_text`.
 #[track_caller]
-fn assert_status(run: &Run, status: RecoveryStatus, evidence: &str) {
+fn assert_status(run: &Run, status: RecoveryStatus, expected_text: &str) {
     let recovery = run.recovery();
     assert_eq!(recovery.status, status, "{recovery:?}");
-    let actual_evidence = recovery.evidence.as_deref().unwrap_or_default();
-    assert!(actual_evidence.contains(evidence), "{actual_evidence}");
+    let evidence = recovery.evidence.as_deref().unwrap_or_default();
+    assert!(evidence.contains(expected_text), "{evidence}");
 }
 
 fn refusal() -> Value {
@@ -46,11 +46,11 @@ fn refusal() -> Value {
 
 /// How a `SetNode` replicates its elements, and which defect it has, if any.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Replication {
+enum SetBehavior {
     /// Every node sends its whole set to every other node at this interval.
     Gossip(Duration),
     /// A node sends its whole set once after each write.
-    OnWrite,
+    SendOnWrite,
     /// A node sends each new value to each peer, and retries if no acknowledgement arrives within 1 s. Once a peer has
     /// acknowledged the value, the node never sends it to that peer again.
     RetryUntilAcked,
@@ -75,18 +75,18 @@ enum SetRequest {
 }
 
 struct SetNode {
-    replication: Replication,
+    behavior: SetBehavior,
     elements: Rc<RefCell<BTreeSet<i64>>>,
     read_count: RefCell<u64>,
     started_at: Instant,
 }
 
 impl SetNode {
-    fn start(replication: Replication, cx: &Context) -> SetNode {
+    fn start(behavior: SetBehavior, cx: &Context) -> SetNode {
         let elements: Rc<RefCell<BTreeSet<i64>>> = Rc::default();
-        let interval = match replication {
-            Replication::Gossip(interval) => Some(interval),
-            Replication::OnWrite | Replication::RetryUntilAcked => None,
+        let interval = match behavior {
+            SetBehavior::Gossip(interval) => Some(interval),
+            SetBehavior::SendOnWrite | SetBehavior::RetryUntilAcked => None,
             _ => Some(ms(500)),
         };
         if let Some(interval) = interval {
@@ -94,7 +94,7 @@ impl SetNode {
             cx.spawn(async move {
                 for round in 1.. {
                     task_cx.sleep(interval).await;
-                    let copies = if replication == Replication::GrowingGossip {
+                    let copies = if behavior == SetBehavior::GrowingGossip {
                         round
                     } else {
                         1
@@ -106,7 +106,7 @@ impl SetNode {
             });
         }
         SetNode {
-            replication,
+            behavior,
             elements,
             read_count: RefCell::default(),
             started_at: Instant::now(),
@@ -145,24 +145,24 @@ impl Node for SetNode {
             SetRequest::Add { element } => {
                 let is_late = self.started_at.elapsed() > secs(10);
                 assert!(
-                    !(self.replication == Replication::PanicsLater && is_late),
+                    !(self.behavior == SetBehavior::PanicsLater && is_late),
                     "too old"
                 );
-                if self.replication != Replication::DropsValue || element != 3 {
+                if self.behavior != SetBehavior::DropsValue || element != 3 {
                     elements.insert(element);
                 }
-                match self.replication {
-                    Replication::OnWrite => send_to_peers(&elements, cx),
-                    Replication::RetryUntilAcked => retry_until_acked(element, cx),
+                match self.behavior {
+                    SetBehavior::SendOnWrite => send_to_peers(&elements, cx),
+                    SetBehavior::RetryUntilAcked => retry_until_acked(element, cx),
                     _ => {}
                 }
                 json!({ "type": "add_ok" })
             }
             SetRequest::Read => {
                 let read_count = self.read_count.replace_with(|read_count| *read_count + 1);
-                match self.replication {
-                    Replication::OnlyFirstNodeServesReads if cx.id() != "n0" => refusal(),
-                    Replication::RefusesMostReads if !read_count.is_multiple_of(5) => refusal(),
+                match self.behavior {
+                    SetBehavior::OnlyFirstNodeServesReads if cx.id() != "n0" => refusal(),
+                    SetBehavior::RefusesMostReads if !read_count.is_multiple_of(5) => refusal(),
                     _ => json!({ "type": "read_ok", "value": *elements }),
                 }
             }
@@ -176,9 +176,9 @@ impl Node for SetNode {
     }
 }
 
-fn g_set_cluster(replication: Replication) -> Simulation {
+fn g_set_cluster(behavior: SetBehavior) -> Simulation {
     Simulation::new(1)
-        .nodes(3, move |cx: &Context| SetNode::start(replication, cx))
+        .nodes(3, move |cx: &Context| SetNode::start(behavior, cx))
         .check_convergence()
 }
 
@@ -192,29 +192,29 @@ fn with_partition(simulation: Simulation) -> Simulation {
 
 #[test]
 fn late_values_are_distinguished_from_lost_values() {
-    let fast_run = with_partition(g_set_cluster(Replication::Gossip(secs(1)))).run(g_set_load());
+    let fast_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(1)))).run(g_set_load());
     fast_run.assert_valid();
     assert_status(&fast_run, RecoveryStatus::Recovered, "");
 
-    let slow_run = with_partition(g_set_cluster(Replication::Gossip(secs(25)))).run(g_set_load());
+    let slow_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(25)))).run(g_set_load());
     assert_eq!(slow_run.verdict(), Verdict::Invalid);
     assert_eq!(recovery_warning_kinds(&slow_run), [WarningKind::LateValues]);
     assert!((secs(21)..secs(28)).contains(&slow_run.recovery().time));
 
-    let lossy_run = with_partition(g_set_cluster(Replication::DropsValue)).run(g_set_load());
+    let lossy_run = with_partition(g_set_cluster(SetBehavior::DropsValue)).run(g_set_load());
     assert_status(&lossy_run, RecoveryStatus::Lost, "lacked value 3");
 }
 
 #[test]
 fn cluster_that_replicates_only_on_writes_is_reported_as_stuck() {
-    let run = with_partition(g_set_cluster(Replication::OnWrite)).run(g_set_load());
+    let run = with_partition(g_set_cluster(SetBehavior::SendOnWrite)).run(g_set_load());
     assert!(run.net().dropped > 0);
     assert_status(&run, RecoveryStatus::Stuck, "had it, with no progress");
 }
 
 #[test]
 fn recovery_check_does_not_change_history_or_results() {
-    let make_node = |cx: &Context| SetNode::start(Replication::Gossip(secs(25)), cx);
+    let make_node = |cx: &Context| SetNode::start(SetBehavior::Gossip(secs(25)), cx);
     let cluster = || with_partition(Simulation::new(1).nodes(3, make_node));
     let unchecked_run = cluster().run(g_set_load());
     let checked_run = cluster().outages([Outage::Restart]).run(g_set_load());
@@ -234,13 +234,13 @@ fn recovery_check_does_not_change_history_or_results() {
 #[test]
 fn replica_that_refuses_reads_is_reported_as_stuck() {
     let first_node_only_run =
-        g_set_cluster(Replication::OnlyFirstNodeServesReads).run(g_set_load());
+        g_set_cluster(SetBehavior::OnlyFirstNodeServesReads).run(g_set_load());
     // The check gives up after about 60 s. The exact duration varies, so the expected text includes only the first
     // digit, 6.
     let evidence = "n1 and n2 refused every read for 6";
     assert_status(&first_node_only_run, RecoveryStatus::Stuck, evidence);
 
-    let mostly_refused_run = g_set_cluster(Replication::RefusesMostReads).run(g_set_load());
+    let mostly_refused_run = g_set_cluster(SetBehavior::RefusesMostReads).run(g_set_load());
     assert_status(
         &mostly_refused_run,
         RecoveryStatus::Stuck,
@@ -249,8 +249,8 @@ fn replica_that_refuses_reads_is_reported_as_stuck() {
 }
 
 #[test]
-fn crash_after_the_run_causes_a_warning_but_keeps_the_verdict() {
-    let run = g_set_cluster(Replication::PanicsLater).run(g_set_load());
+fn crash_after_the_run_causes_a_warning_but_does_not_change_the_verdict() {
+    let run = g_set_cluster(SetBehavior::PanicsLater).run(g_set_load());
     run.assert_valid();
     assert_eq!(run.try_recovery(), None);
     let message = warning_text(&run, WarningKind::AbortedCheck).unwrap();
@@ -260,7 +260,7 @@ fn crash_after_the_run_causes_a_warning_but_keeps_the_verdict() {
 #[test]
 fn recovery_time_reflects_the_gossip_interval() {
     let outages = [Outage::Partition(secs(30)), Outage::Restart, Outage::Crash];
-    let run = g_set_cluster(Replication::Gossip(secs(4)))
+    let run = g_set_cluster(SetBehavior::Gossip(secs(4)))
         .outages(outages)
         .run(g_set_load());
     let recovery = run.recovery();
@@ -272,7 +272,7 @@ fn recovery_time_reflects_the_gossip_interval() {
 
 #[test]
 fn node_that_stays_empty_after_restart_is_reported_as_stuck() {
-    let run = g_set_cluster(Replication::RetryUntilAcked)
+    let run = g_set_cluster(SetBehavior::RetryUntilAcked)
         .outages([Outage::Restart])
         .run(g_set_load());
     run.assert_valid();
@@ -281,27 +281,27 @@ fn node_that_stays_empty_after_restart_is_reported_as_stuck() {
 
 #[test]
 fn endless_retries_under_lag_cause_a_warning() {
-    let has_retry_warning = |replication| {
-        let run = g_set_cluster(replication)
+    let has_retry_warning = |behavior| {
+        let run = g_set_cluster(behavior)
             .outages([Outage::Lag])
             .run(g_set_load());
         assert_status(&run, RecoveryStatus::Recovered, "");
         // During `Outage::Lag`, a round trip takes 1200 ms, which exceeds the 1 s timeout of `RetryUntilAcked`.
         warning_text(&run, WarningKind::EndlessRetry).is_some_and(|text| text.contains("1200 ms"))
     };
-    assert!(has_retry_warning(Replication::RetryUntilAcked));
-    assert!(!has_retry_warning(Replication::Gossip(ms(500))));
+    assert!(has_retry_warning(SetBehavior::RetryUntilAcked));
+    assert!(!has_retry_warning(SetBehavior::Gossip(ms(500))));
 }
 
 #[test]
 fn only_growing_traffic_causes_a_traffic_warning() {
-    let has_traffic_warning = |replication| {
-        let run = g_set_cluster(replication).run(g_set_load());
+    let has_traffic_warning = |behavior| {
+        let run = g_set_cluster(behavior).run(g_set_load());
         assert_status(&run, RecoveryStatus::Recovered, "");
         warning_text(&run, WarningKind::GrowingTraffic).is_some()
     };
-    assert!(has_traffic_warning(Replication::GrowingGossip));
-    assert!(!has_traffic_warning(Replication::Gossip(ms(20))));
+    assert!(has_traffic_warning(SetBehavior::GrowingGossip));
+    assert!(!has_traffic_warning(SetBehavior::Gossip(ms(20))));
 }
 
 /// Determines which requests a `KvNode` serves. All nodes share one map of values, so the history is always
@@ -475,7 +475,7 @@ fn cluster_with_timeout_below_latency_is_reported_as_slow() {
 }
 
 #[test]
-fn missing_failover_causes_only_a_warning() {
+fn lack_of_failover_is_only_a_warning() {
     let mut leader_crash_cases = BTreeSet::new();
     for seed in 1..=6 {
         let cluster = kv_cluster(seed, ServingPolicy::NeedsLeader);

@@ -119,7 +119,7 @@ fn same_seed_gives_same_messages() {
 /// Nodes report their states with `cx.show`. A node normally reports a new state at the very instant that it receives
 /// the message that changed the state.
 #[test]
-fn watching_states_records_them_without_changing_the_run() {
+fn node_states_are_recorded_without_changing_the_run() {
     let watched_run = add_faults_and_run(Simulation::new(7).watch_states());
     watched_run.assert_same(&run_with_all_faults(7));
     let directory = tempfile::tempdir().unwrap();

@@ -154,7 +154,7 @@ fn killed_node_runs_no_destructor() {
 }
 
 #[test]
-fn commands_that_are_due_after_the_run_cause_a_warning() {
+fn commands_past_the_time_limit_produce_a_warning() {
     let heal_command = |at_secs: u64| format!("{{\"at\":{at_secs},\"do\":\"heal\"}}\n");
     let stop_command = "{\"at\":99,\"do\":\"stop\"}";
     let warnings = |schedule: String| {

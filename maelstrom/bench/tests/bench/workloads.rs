@@ -61,7 +61,7 @@ fn assert_ok_except(run: &Run, exceptions: &[&str]) {
 }
 
 #[test]
-fn g_set_accepts_a_correct_set() {
+fn g_set_workload_accepts_a_correct_set() {
     let make_handler = || {
         let mut elements = BTreeSet::new();
         move |request: &Value| match request_type(request) {
@@ -144,7 +144,7 @@ fn serial_transactions_are_accepted() {
 }
 
 #[test]
-fn kafka_polls_every_message_and_accepts_correct_logs() {
+fn kafka_workload_polls_every_message_and_accepts_correct_logs() {
     let make_handler = || {
         let mut logs = BTreeMap::<String, Vec<Value>>::new();
         let mut committed_offsets = BTreeMap::<String, Value>::new();
@@ -208,7 +208,7 @@ impl Node for Proxy {
 }
 
 #[test]
-fn lin_kv_accepts_nodes_that_forward_to_the_service() {
+fn lin_kv_workload_accepts_nodes_that_forward_to_the_service() {
     for_seeds(5, |seed| {
         let run = Simulation::new(seed)
             .nodes(3, |_: &Context| Proxy)

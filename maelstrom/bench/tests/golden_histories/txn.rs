@@ -41,8 +41,8 @@ fn verdict(map: &Value) -> Verdict {
 /// example, `G1c-realtime` has the shape `G1c` and the ordering `realtime`. The ordering is `process` if the cycle
 /// needs process-order edges, `realtime` if it needs real-time edges, and empty otherwise.
 fn cycle_class(anomaly: &str) -> Option<(&str, &str)> {
-    let (shape, order) = match anomaly.rsplit_once('-') {
-        Some((shape, order @ ("process" | "realtime"))) => (shape, order),
+    let (shape, ordering) = match anomaly.rsplit_once('-') {
+        Some((shape, ordering @ ("process" | "realtime"))) => (shape, ordering),
         _ => (anomaly, ""),
     };
     let shapes = [
@@ -52,7 +52,7 @@ fn cycle_class(anomaly: &str) -> Option<(&str, &str)> {
         "G-nonadjacent-item",
         "G2-item",
     ];
-    shapes.contains(&shape).then_some((shape, order))
+    shapes.contains(&shape).then_some((shape, ordering))
 }
 
 /// Returns whether a cycle of class `class` implies a cycle of class `other`. Two conditions must hold:
@@ -143,7 +143,7 @@ impl CheckedRun {
         let mut actual = examples_by_anomaly(reported_anomalies(&self.analysis.to_edn()));
         actual
             .entry("internal".into())
-            .and_modify(|examples| examples.retain(|example| !is_read_after_nil(example)));
+            .and_modify(|examples| examples.retain(|example| !reads_nil_then_value(example)));
         actual.retain(|_, examples| !examples.is_empty());
         assert_eq!(
             actual,
@@ -156,16 +156,16 @@ impl CheckedRun {
     /// Returns whether Eddy found a transaction that read `nil` for a key and later read a value for the same key.
     /// Elle, Maelstrom's transaction checker, began to report this anomaly in version 0.2.7. The recordings come from
     /// an older version, so they lack the anomaly.
-    fn has_read_after_nil(&self) -> bool {
+    fn has_nil_then_value_anomaly(&self) -> bool {
         let actual = reported_anomalies(&self.analysis.to_edn());
         let internal = actual.get("internal").and_then(Value::as_seq);
-        internal.is_some_and(|examples| examples.iter().any(is_read_after_nil))
+        internal.is_some_and(|examples| examples.iter().any(reads_nil_then_value))
     }
 
     /// Asserts that Eddy and Maelstrom rule out the same consistency models. The results list these models under `not`
     /// and `also-not`.
     fn compare_models(&self) {
-        if self.has_read_after_nil() {
+        if self.has_nil_then_value_anomaly() {
             return;
         }
         for key in ["not", "also-not"] {
@@ -243,7 +243,7 @@ fn reported_anomalies(results: &Value) -> BTreeMap<String, Value> {
 
 /// Returns whether the transaction in `example` read `nil` for a key, and later read a value for the same key. The
 /// example must belong to an `internal` anomaly.
-fn is_read_after_nil(example: &Value) -> bool {
+fn reads_nil_then_value(example: &Value) -> bool {
     let expected = example.get("expected");
     expected.is_some_and(|expected| expected.is_nil() || expected.as_seq() == Some(&[]))
 }

@@ -19,7 +19,7 @@ type Comparator = fn(&Recording, &Value, &Value, &mut Vec<String>);
 const WORKLOAD_COMPARATORS: [(&str, Comparator); 6] = [
     ("echo", compare_echoes),
     ("unique-ids", compare_unique_ids),
-    ("broadcast", compare_sets),
+    ("broadcast", compare_broadcasts),
     ("g-set", compare_exactly),
     ("g-counter", compare_exactly),
     ("pn-counter", compare_exactly),
@@ -134,7 +134,12 @@ fn compare_exactly(_: &Recording, expected: &Value, actual: &Value, differences:
 }
 
 /// Compares exactly, except for the `:final?` flags that [`check_as_maelstrom`] removed from the operations.
-fn compare_sets(run: &Recording, expected: &Value, actual: &Value, differences: &mut Vec<String>) {
+fn compare_broadcasts(
+    run: &Recording,
+    expected: &Value,
+    actual: &Value,
+    differences: &mut Vec<String>,
+) {
     compare_exactly(run, expected, actual, differences);
     differences.retain(|difference| !difference.ends_with(":final?: Maelstrom has true"));
 }

@@ -18,11 +18,11 @@ use crate::suite::{Mutant, MutantSuite};
 enum Flaw {
     None,
     /// A node sends an element to its peers when a client adds it, but never gossips in the background.
-    SendsOnce,
+    NeverGossips,
     /// A node keeps the larger of two sets instead of their union.
     KeepsLargerSet,
     /// A node's background gossip sends each element only once. If that gossip is lost, the node does not retry.
-    NeverResends,
+    GossipsOnlyOnce,
     /// A node acknowledges an element to the client before it sends the element to its peers. If the node is killed in
     /// between, the element is lost.
     AcknowledgesEarly,
@@ -39,7 +39,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "send each element to the others only once",
             profile: FaultProfile::Partitions,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::SendsOnce, profile, seed),
+            run: |profile, seed| run(Flaw::NeverGossips, profile, seed),
         },
         Mutant {
             flaw: "keep the larger of two sets instead of their union",
@@ -51,7 +51,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "consider every element that they sent delivered",
             profile: FaultProfile::Loss,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::NeverResends, profile, seed),
+            run: |profile, seed| run(Flaw::GossipsOnlyOnce, profile, seed),
         },
         Mutant {
             flaw: "acknowledge an element before they send it to a peer",
@@ -139,13 +139,13 @@ impl Node for GSet {
     }
 
     async fn background(&self, cx: &Context) {
-        if self.flaw == Flaw::SendsOnce {
+        if self.flaw == Flaw::NeverGossips {
             return;
         }
         loop {
             sleep(ms(1000)).await;
             let elements = self.elements.borrow().clone();
-            if self.flaw == Flaw::NeverResends {
+            if self.flaw == Flaw::GossipsOnlyOnce {
                 self.send_to_peers(&(&elements - &self.sent_elements.borrow()), cx);
                 *self.sent_elements.borrow_mut() = elements;
             } else {

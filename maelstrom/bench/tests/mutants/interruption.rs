@@ -14,7 +14,7 @@ const PREFIX_COUNT: usize = 6;
 
 /// The number of runs that are tested for each workload. Each run uses a different *fault profile*, which is a
 /// combination of latency and faults.
-const PROFILE_COUNT: usize = 2;
+const RUNS_PER_WORKLOAD: usize = 2;
 
 /// Truncates a run's history at evenly spaced points. Treats each prefix as the history of an interrupted run, and
 /// asserts that its verdict is `Unknown`.
@@ -49,7 +49,7 @@ fn interrupted_correct_run_has_unknown_verdict() {
         // test runs only the correct version.
         for suite in ALL_SUITES {
             scope.spawn(|| {
-                let runs = suite.runs_of_correct_version().take(PROFILE_COUNT);
+                let runs = suite.runs_of_correct_version().take(RUNS_PER_WORKLOAD);
                 runs.for_each(|run| assert_prefix_verdicts_are_unknown(suite, &run));
             });
         }

@@ -143,11 +143,11 @@ enum Reply {
     },
 }
 
-/// A node that serves the kafka workload from the log store `M`.
+/// A node that serves the kafka workload from the log store `S`.
 #[derive(Default)]
-struct Broker<M>(M);
+struct Broker<S>(S);
 
-impl<M: LogStore> Node for Broker<M> {
+impl<S: LogStore> Node for Broker<S> {
     type Request = Request;
     type Reply = Reply;
 
@@ -174,16 +174,16 @@ impl<M: LogStore> Node for Broker<M> {
     }
 }
 
-fn run<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
+fn run<S: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default()),
+        Simulation::new(seed).nodes(2, |_: &Context| Broker::<S>::default()),
     )
 }
 
 /// Like `run`, but at a high request rate. Some flaws appear only when many operations are concurrent.
-fn run_at_high_rate<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
-    let simulation = Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default());
+fn run_at_high_rate<S: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
+    let simulation = Simulation::new(seed).nodes(2, |_: &Context| Broker::<S>::default());
     let load = Load::of(workload::Kafka).rate(500.0).time_limit(secs(4));
     profile.apply_to(simulation).run(load.concurrency(4))
 }

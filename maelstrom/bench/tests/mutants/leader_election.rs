@@ -98,7 +98,7 @@ enum Request {
 /// The simulated disks, keyed by node ID. Each disk holds the node's latest term and its vote in that term.
 type Disks = Rc<RefCell<BTreeMap<String, (u64, String)>>>;
 
-struct Election {
+struct ElectionNode {
     flaw: Flaw,
     disks: Disks,
     state: RefCell<State>,
@@ -123,7 +123,7 @@ struct State {
     lease_end: Instant,
 }
 
-impl Election {
+impl ElectionNode {
     fn new(flaw: Flaw, disks: &Disks, cx: &Context) -> Self {
         let now = Instant::now();
         let persisted_vote = disks.borrow().get(cx.id()).cloned();
@@ -263,7 +263,7 @@ impl State {
     }
 }
 
-impl Node for Election {
+impl Node for ElectionNode {
     type Request = Request;
     type Reply = Option<Value>;
 
@@ -288,7 +288,7 @@ impl Node for Election {
 fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     let disks = Disks::default();
     let simulation =
-        Simulation::new(seed).nodes(3, move |cx: &Context| Election::new(flaw, &disks, cx));
+        Simulation::new(seed).nodes(3, move |cx: &Context| ElectionNode::new(flaw, &disks, cx));
     let load = Load::of(workload::LeaderElection)
         .rate(60.0)
         .time_limit(secs(15));

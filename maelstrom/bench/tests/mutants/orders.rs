@@ -164,7 +164,7 @@ struct ShopNode {
     /// Statistics that count only the orders that this node forwarded to n0.
     local_statistics: RefCell<Statistics>,
     /// The number of times that `should_inject` has been called.
-    injection_check_count: Cell<u64>,
+    injection_attempt_count: Cell<u64>,
 }
 
 impl ShopNode {
@@ -178,9 +178,9 @@ impl ShopNode {
     /// Returns whether to inject `flaw` now. If the node has this flaw, the method returns `true` once every `period`
     /// calls. Otherwise it always returns `false`.
     fn should_inject(&self, flaw: Flaw, period: u64) -> bool {
-        self.injection_check_count
-            .set(self.injection_check_count.get() + 1);
-        self.flaw == flaw && self.injection_check_count.get().is_multiple_of(period)
+        self.injection_attempt_count
+            .set(self.injection_attempt_count.get() + 1);
+        self.flaw == flaw && self.injection_attempt_count.get().is_multiple_of(period)
     }
 
     /// Returns the stale copy of the shop if the node has `stale_read_flaw`, and otherwise the current shop.

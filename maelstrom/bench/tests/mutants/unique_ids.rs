@@ -19,11 +19,11 @@ use crate::suite::{Mutant, MutantSuite};
 enum Scheme {
     /// The correct scheme. An ID combines the node's ID, its incarnation and a counter. The *incarnation* is a random
     /// number that the node picks each time it starts.
-    NodeIncarnationCount,
+    IncarnationAndCounter,
     /// The wall-clock time in milliseconds, and nothing else.
     Clock,
     /// The node ID, the wall clock in milliseconds, and a counter that is reset whenever the millisecond changes.
-    NodeClockCount,
+    ClockAndCounter,
     /// A random 20-bit number.
     FewRandomBits,
     /// Random numbers from a generator that gets the same seed after every restart.
@@ -32,12 +32,12 @@ enum Scheme {
     SharedCounter,
     /// The node ID and a counter. After a restart, the node reads its counter from lww-kv, which may return a stale
     /// value.
-    StaleCount,
+    StaleCounter,
 }
 
 pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::UniqueIds,
-    |profile, seed| run(Scheme::NodeIncarnationCount, profile, seed),
+    |profile, seed| run(Scheme::IncarnationAndCounter, profile, seed),
     &[
         Mutant {
             flaw: "use a counter without the node's id",
@@ -67,7 +67,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "count within a millisecond and assume that clocks never step back",
             profile: FaultProfile::ClockSkew,
             anomaly: "duplicated",
-            run: |profile, seed| run(Scheme::NodeClockCount, profile, seed),
+            run: |profile, seed| run(Scheme::ClockAndCounter, profile, seed),
         },
         Mutant {
             flaw: "use 20 random bits",
@@ -91,7 +91,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "continue from a stale count in lww-kv after a restart",
             profile: FaultProfile::Kills,
             anomaly: "duplicated",
-            run: |profile, seed| run(Scheme::StaleCount, profile, seed),
+            run: |profile, seed| run(Scheme::StaleCounter, profile, seed),
         },
     ],
 );
@@ -137,11 +137,11 @@ impl IdGenerator {
         let node_id = cx.id();
         let now_ms = cx.wall_clock().as_millis();
         Ok(match self.scheme {
-            Scheme::NodeIncarnationCount => {
+            Scheme::IncarnationAndCounter => {
                 format!("{node_id} {} {}", self.incarnation, self.next_count())
             }
             Scheme::Clock => now_ms.to_string(),
-            Scheme::NodeClockCount => {
+            Scheme::ClockAndCounter => {
                 if self.last_ms.replace(now_ms) != now_ms {
                     self.count.set(0);
                 }
@@ -159,7 +159,7 @@ impl IdGenerator {
                 cx.lin_kv().write("count", count + 1).await?;
                 count.to_string()
             }
-            Scheme::StaleCount => {
+            Scheme::StaleCounter => {
                 if self.count.get() == 0 {
                     let count = cx.lww_kv().read::<u64>(node_id).await?.unwrap_or(0);
                     self.count.update(|current| current.max(count));

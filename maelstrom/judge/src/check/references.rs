@@ -141,7 +141,7 @@ mod tests {
     use super::*;
     use crate::notation::history;
 
-    fn operations(text: &str) -> Vec<&str> {
+    fn operation_indices(text: &str) -> Vec<&str> {
         let parts = parts(text).into_iter();
         let operations = parts.filter_map(|part| match part {
             Part::Operation(index) => Some(index),
@@ -165,7 +165,7 @@ mod tests {
             expected.iter().all(|part| actual.contains(part)),
             "{actual:?}"
         );
-        assert_eq!(operations(&cite_without_process(operation)), ["0"]);
+        assert_eq!(operation_indices(&cite_without_process(operation)), ["0"]);
     }
 
     #[test]
@@ -179,7 +179,7 @@ mod tests {
             ("an operation and 12 values", &[]),
             ("operation 1.500 s", &[]),
         ] {
-            assert_eq!(operations(text), expected, "{text}");
+            assert_eq!(operation_indices(text), expected, "{text}");
         }
     }
 }

@@ -243,9 +243,12 @@ impl Value {
     /// A sequence that contains only numbers, booleans and `nil` is skipped, because such items have no allocation to
     /// share.
     pub fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
-        let is_scalar = |value: &Value| value.type_rank() <= Value::Float(Float(0.0)).type_rank();
+        let is_nil_bool_or_number =
+            |value: &Value| value.type_rank() <= Value::Float(Float(0.0)).type_rank();
         match self {
-            Value::List(items) | Value::Vector(items) if !items.iter().all(is_scalar) => {
+            Value::List(items) | Value::Vector(items)
+                if !items.iter().all(is_nil_bool_or_number) =>
+            {
                 Arc::make_mut(items).iter_mut().for_each(replace);
             }
             Value::Map(entries) => {

@@ -37,9 +37,9 @@ impl std::error::Error for ParseError {}
 /// Parses text that contains exactly one value.
 pub fn parse(text: &str) -> Result<Value, ParseError> {
     let (mut reader, mut cells) = (Reader::new_strict(text, Notation::Edn), Cells::default());
-    let value = reader.read_value(&mut cells)?;
+    let cell = reader.read_value(&mut cells)?;
     match reader.skip_to_token()? {
-        None => Ok(cells.value(value)),
+        None => Ok(cells.value(cell)),
         Some(_) => {
             let found = reader.rest().chars().next().unwrap_or_default();
             Err(reader.error(format!("expected the end of the text, found '{found}'")))
@@ -52,8 +52,8 @@ pub fn parse_all(text: &str) -> Result<Vec<Value>, ParseError> {
     let (mut reader, mut cells) = (Reader::new_strict(text, Notation::Edn), Cells::default());
     let mut values = Vec::new();
     while reader.skip_to_token()?.is_some() {
-        let value = reader.read_value(&mut cells)?;
-        values.push(cells.value(value));
+        let cell = reader.read_value(&mut cells)?;
+        values.push(cells.value(cell));
     }
     Ok(values)
 }
@@ -158,7 +158,7 @@ impl<'t> Reader<'t> {
         is_match
     }
 
-    fn bump(&mut self) -> Option<char> {
+    fn next_char(&mut self) -> Option<char> {
         let c = self.rest().chars().next()?;
         self.position.byte_offset += c.len_utf8();
         Some(c)
@@ -314,7 +314,7 @@ impl<'t> Reader<'t> {
         let initial_element_count = cells.element_count();
         let start = self.read_elements(b'}', cells)?;
         let values = self.elements.drain(start..);
-        let values = values.map(|value| cells.value(value)).collect();
+        let values = values.map(|cell| cells.value(cell)).collect();
         cells.truncate_elements(initial_element_count);
         Ok(values)
     }
@@ -342,7 +342,7 @@ impl<'t> Reader<'t> {
         }
         let mut text = String::new();
         loop {
-            match self.bump() {
+            match self.next_char() {
                 Some('"') => return Ok(cells.str(&text)),
                 Some('\\') => text.push(self.read_escape()?),
                 Some(c) if c >= ' ' || self.notation == Notation::Edn => {
@@ -358,7 +358,7 @@ impl<'t> Reader<'t> {
     }
 
     fn read_escape(&mut self) -> Result<char, ParseError> {
-        Ok(match self.bump() {
+        Ok(match self.next_char() {
             Some('n') => '\n',
             Some('t') => '\t',
             Some('r') => '\r',
@@ -393,7 +393,7 @@ impl<'t> Reader<'t> {
     fn read_character(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         self.position.byte_offset += 1;
         let start = self.rest();
-        let Some(first) = self.bump() else {
+        let Some(first) = self.next_char() else {
             return Err(self.error("unterminated character"));
         };
         let name = &start[..first.len_utf8() + self.read_token().len()];
@@ -427,8 +427,8 @@ impl<'t> Reader<'t> {
             "#-Inf" => Value::from(f64::NEG_INFINITY),
             "#NaN" => Value::from(f64::NAN),
             _ => {
-                let value = self.read_value(cells)?;
-                let value = cells.value(value);
+                let cell = self.read_value(cells)?;
+                let value = cells.value(cell);
                 // Normalize timestamps, because one instant can be written in many ways.
                 let instant = value.as_str().filter(|_| tag == "inst");
                 let instant = instant.and_then(Instant::parse);

@@ -97,7 +97,7 @@ fn integers_and_floats_sort_numerically() {
 
 /// `InOrder` is a map that prints its entries in the given order, whereas a `Value::Map` sorts them.
 #[test]
-fn ordered_map_is_printed_unsorted_and_round_trips() {
+fn in_order_map_keeps_its_order_and_round_trips() {
     let entries = || {
         vec![
             ("workload", parse("{:b 1}").unwrap()),

@@ -28,7 +28,7 @@ impl Value {
             Value::Nil => "nothing".to_owned(),
             Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => text.to_string(),
             Value::Vector(parts) if matches!(parts[..], [Value::Keyword(_), Value::Str(_)]) => {
-                format!("{}: {}", parts[0].words(), parts[1].words())
+                format!("{}: {}", parts[0].to_prose(), parts[1].to_prose())
             }
             other => {
                 let mut text = String::new();

@@ -43,13 +43,13 @@ impl History {
 /// of [`KEY_VALUE_FUNCTIONS`].
 fn has_key_field(invocation: &Operation) -> Option<bool> {
     let has_field = key_field(invocation).is_some();
-    let has_no_key_in_value = match (&*invocation.f, as_pair(&invocation.value)) {
+    let value_lacks_key = match (&*invocation.f, as_pair(&invocation.value)) {
         // The value of a `cas` is either `[key [from to]]` or just `[from to]`.
         ("cas", Some([_, to])) => as_pair(to).is_none(),
         (_, argument) => argument.is_none(),
     };
-    let is_known = KEY_VALUE_FUNCTIONS.contains(&&*invocation.f);
-    (is_known && (has_field || has_no_key_in_value)).then_some(has_field)
+    let is_key_value_function = KEY_VALUE_FUNCTIONS.contains(&&*invocation.f);
+    (is_key_value_function && (has_field || value_lacks_key)).then_some(has_field)
 }
 
 fn key_field(operation: &Operation) -> Option<&Value> {

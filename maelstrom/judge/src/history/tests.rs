@@ -83,8 +83,8 @@ fn indices_from_file_are_preserved() {
     assert_eq!((sparse.get(0), sparse.get(513)), (None, None));
 
     // Indices must increase. Here the index drops from 7 to 0, so the 0 is replaced with 8.
-    let restarted = read_edn(&(line(7, ":invoke") + &line(0, ":ok"))).unwrap();
-    let indices: Vec<_> = restarted.iter().map(|op| op.index).collect();
+    let renumbered = read_edn(&(line(7, ":invoke") + &line(0, ":ok"))).unwrap();
+    let indices: Vec<_> = renumbered.iter().map(|op| op.index).collect();
     assert_eq!(indices, [7, 8], "indices ascend");
 }
 
@@ -147,7 +147,7 @@ fn exception_class_is_the_outermost_class() {
 }
 
 #[test]
-fn error_for_a_missing_file_includes_the_file_name() {
+fn read_file_loads_a_history_or_names_the_missing_file() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.txt");
     let expected = history("0 invoke read nil\n0 ok read [1 2]");

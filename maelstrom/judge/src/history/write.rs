@@ -145,7 +145,7 @@ fn is_exact_in_json(value: &Value) -> bool {
 
 impl History {
     /// Formats the history with one line per operation. `format_line` formats a single operation.
-    pub fn to_lines(&self, line: impl Fn(&Operation) -> String) -> String {
-        self.iter().map(|op| line(op) + "\n").collect()
+    pub fn to_lines(&self, format_line: impl Fn(&Operation) -> String) -> String {
+        self.iter().map(|op| format_line(op) + "\n").collect()
     }
 }

@@ -153,7 +153,7 @@ impl Database {
 
     /// Executes the next micro-operation of a client's transaction, or finishes the transaction if no micro-operations
     /// remain. At the isolation levels `Serial` and `Stale`, a single call executes and finishes the whole transaction.
-    fn advance_txn(&mut self, client: usize, outcome_sample: u8) {
+    fn advance_txn(&mut self, client: usize, outcome_selector: u8) {
         let is_atomic = matches!(self.isolation, Isolation::Serial | Isolation::Stale);
         if is_atomic && self.clients[client].next_op_index == 0 {
             self.state.commit_count += 1;
@@ -167,7 +167,7 @@ impl Database {
                 return;
             }
         }
-        self.finish_txn(client, outcome_sample);
+        self.finish_txn(client, outcome_selector);
     }
 
     fn execute_micro_op(&mut self, client: usize, (is_read, key, value): (bool, u64, u64)) {
@@ -202,9 +202,9 @@ impl Database {
         });
     }
 
-    /// Commits or aborts a client's transaction. If the transaction commits and `outcome_sample` (a random number) is
-    /// 0, the history records the outcome as unknown.
-    fn finish_txn(&mut self, client: usize, outcome_sample: u8) {
+    /// Commits or aborts a client's transaction. If the transaction commits and `outcome_selector` is 0, the history
+    /// records the outcome as unknown.
+    fn finish_txn(&mut self, client: usize, outcome_selector: u8) {
         let client_state = &mut self.clients[client];
         let (txn, reads) = (
             std::mem::take(&mut client_state.txn),
@@ -219,7 +219,7 @@ impl Database {
             self.state.commit_count += 1;
             writes().for_each(|&(_, key, value)| self.state.write(key, value));
         }
-        let (kind, reads) = match outcome_sample {
+        let (kind, reads) = match outcome_selector {
             _ if has_conflict => (Kind::Fail, vec![]),
             0 => (Kind::Info, vec![]),
             _ => (Kind::Ok, reads),

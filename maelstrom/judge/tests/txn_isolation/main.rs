@@ -97,7 +97,7 @@ fn random_workload(txn_count: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
         state >> 11
     };
     // Turns a random number into `(is_read, key)`. Key `k + 1` is about half as likely as key `k`.
-    let micro_op = |n: u64| {
+    let to_micro_op = |n: u64| {
         (
             n.is_multiple_of(2),
             u64::from((n >> 1).trailing_ones()).min(9),
@@ -106,7 +106,7 @@ fn random_workload(txn_count: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
     let txns = (0..txn_count)
         .map(|_| {
             (0..=next_random() % 4)
-                .map(|_| micro_op(next_random()))
+                .map(|_| to_micro_op(next_random()))
                 .collect()
         })
         .collect::<Vec<Vec<MicroOp>>>();
@@ -117,7 +117,7 @@ fn random_workload(txn_count: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
 /// Checks each history against a stronger isolation level than its database provides. The checker must report an
 /// anomaly that is typical of the weaker level.
 #[test]
-fn weak_isolation_fails_stronger_model() {
+fn weakly_isolated_history_violates_stronger_model() {
     let (txns, schedule) = random_workload(1_000);
     for (isolation, data_type, model, expected) in [
         (

@@ -131,10 +131,10 @@ fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
     let store = options.store.as_path();
     // The *store* is the directory of saved runs. The value of `--test` is either a run's path or a run's index in the
     // store. Index 0 is the oldest run, and -1 is the newest. `find_runs` lists the newest run first.
-    let index = options.test.as_deref().unwrap_or("-1");
-    let path = match (&options.path, index.parse::<i64>()) {
+    let selector = options.test.as_deref().unwrap_or("-1");
+    let path = match (&options.path, selector.parse::<i64>()) {
         (Some(path), _) => path.clone(),
-        (None, Err(_)) => PathBuf::from(index),
+        (None, Err(_)) => PathBuf::from(selector),
         (None, Ok(_)) if !store.is_dir() => return Err(missing_store_message(store)),
         (None, Ok(index)) => {
             let runs = find_runs(store);
@@ -172,7 +172,7 @@ fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
 }
 
 /// Infers the workload from a path such as `store/WORKLOAD/TIME`.
-fn workload_of_directory(path: &Path, workbench: &Workbench) -> Option<AnyWorkload> {
+fn infer_workload_from_path(path: &Path, workbench: &Workbench) -> Option<AnyWorkload> {
     let path = path.canonicalize().ok()?;
     let mut names = path.ancestors().take(3).filter_map(Path::file_name);
     names.find_map(|name| workbench.workloads.find(name.to_str()?).ok())
@@ -200,7 +200,7 @@ fn resolve_workload(
         return workbench.workloads.find(name);
     }
     // Both Eddy and Maelstrom save a run under its workload's name, as in `store/echo/20261125T183000.000Z`.
-    workload_of_directory(path, workbench).ok_or_else(|| {
+    infer_workload_from_path(path, workbench).ok_or_else(|| {
         let workloads = workbench.workloads.iter();
         let names: Vec<&str> = workloads.map(|workload| workload.name()).collect();
         format!(

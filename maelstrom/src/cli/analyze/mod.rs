@@ -109,7 +109,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     let (messages, mut problems) =
         report::explain_first_anomaly(source_dir, &history, None, Some(&mut results));
     if let Some(report_dir) = &report_dir {
-        problems.extend(copy_run_logs(input.run.as_ref(), report_dir));
+        problems.extend(copy_run_files(input.run.as_ref(), report_dir));
         let (messages, results) = (messages.as_ref(), Some(&mut results));
         problems.extend(report::write_pages(
             report_dir.path(),
@@ -149,7 +149,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
 
 /// Copies the run's messages, node states and node logs to the report directory, so that the report can display them.
 /// Returns a warning for each file that could not be copied.
-fn copy_run_logs(run: Option<&RunDirectory>, report_dir: &RunDirectory) -> Vec<String> {
+fn copy_run_files(run: Option<&RunDirectory>, report_dir: &RunDirectory) -> Vec<String> {
     let files = run.into_iter().flat_map(|run| {
         [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), report_dir.file(name)))
     });

@@ -130,7 +130,7 @@ impl Worker {
         loop {
             match reports.recv_timeout(timeout.saturating_sub(start_time.elapsed())) {
                 // Ignore late reports about an earlier file. The wait for that file has already timed out.
-                Ok((report_index, _)) if report_index < file_index => {}
+                Ok((reported_file_index, _)) if reported_file_index < file_index => {}
                 Ok((_, Report::Done(file_outcome))) => return file_outcome,
                 Ok((_, Report::Key(key, Verdict::Invalid))) => invalid_key = Some(key),
                 Ok((_, Report::Key(_, verdict))) => {

@@ -18,7 +18,7 @@ const PROGRAM: &str = "glomers-book";
 
 /// The default network latency in milliseconds. It is long enough to make in-flight messages visible on a timeline that
 /// spans several seconds.
-const LATENCY_MS: u64 = 50;
+const DEFAULT_LATENCY_MS: u64 = 50;
 
 /// Alternative names for challenges, as `(algorithm, challenge)` pairs. For example, `eddy live raft` runs the `lin-kv`
 /// challenge.
@@ -52,9 +52,9 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
     };
     let latency = options.latency.filter(|latency| *latency > 0);
     // The page sends these simulation parameters with every request, and the user can change them.
-    let question = json!({
+    let parameters = json!({
         "challenge": name,
-        "latency_ms": latency.unwrap_or(LATENCY_MS),
+        "latency_ms": latency.unwrap_or(DEFAULT_LATENCY_MS),
         "step": options.node_args.get(1),
         "seed": options.seed,
         "nodes": options.node_count,
@@ -63,14 +63,14 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
     let workload = workloads.find(|workload| challenge["workload"] == workload.name());
     let page_data = PageData {
         title: format!("{requested_name}, simulated"),
-        // The page's script expects the parameters under this name.
-        question,
+        // The page's script expects the parameters under the name `question`.
+        question: parameters,
         requests: workload.map_or_else(Vec::new, |workload| workload.requests()),
         steps: challenge["steps"].clone(),
     };
-    let mut book = BookProcess::start(&program)?;
+    let mut book_process = BookProcess::start(&program)?;
     serve_cluster_page(&page_data, port, |request| {
-        let response = book.send_request(request);
+        let response = book_process.send_request(request);
         response.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
     })?;
     Ok(0)

@@ -44,20 +44,20 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
     )?;
     // The Ctrl-C that ended the live session must not also interrupt the final run.
     interrupts.mark_handled();
-    let finished = perform_run(
+    let finished_run = perform_run(
         &spec_with_parameters(spec, &last_parameters),
         seed_of(&last_parameters),
         reporting.verbosity(),
     )?;
-    finished.print(reporting.output());
-    Ok(finished.results.verdict().exit_code())
+    finished_run.print(reporting.output());
+    Ok(finished_run.results.verdict().exit_code())
 }
 
 /// Returns a copy of `spec` that has the commands and the time limit from the browser's request.
 fn spec_with_parameters(spec: &TestSpec, parameters: &RunParameters) -> TestSpec {
-    let mut test = spec.clone();
-    test.commands = Some(parameters.commands.clone());
-    test.config.schedule = None;
-    test.settings.time_limit = Duration::from_secs(parameters.seconds);
-    test
+    let mut new_spec = spec.clone();
+    new_spec.commands = Some(parameters.commands.clone());
+    new_spec.config.schedule = None;
+    new_spec.settings.time_limit = Duration::from_secs(parameters.seconds);
+    new_spec
 }

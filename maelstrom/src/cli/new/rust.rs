@@ -9,7 +9,7 @@ pub(super) enum Source {
     /// The URL of a Git repository.
     Git(String),
     /// The path of a local clone.
-    Clone(PathBuf),
+    LocalClone(PathBuf),
 }
 
 impl Source {
@@ -41,16 +41,18 @@ impl Source {
     fn existing_clone(directory: &Path) -> Option<Source> {
         let has_eddy_bench = directory.join("maelstrom/bench/Cargo.toml").exists();
         let directory = directory.canonicalize().ok().filter(|_| has_eddy_bench)?;
-        Some(Source::Clone(directory))
+        Some(Source::LocalClone(directory))
     }
 
     /// Returns the `git = "..."` or `path = "..."` part of a dependency in `Cargo.toml`. `crate_dir` is the
     /// dependency's directory within the repository. It is empty for the root crate.
-    fn dependency_location(&self, path: &str) -> String {
+    fn dependency_location(&self, crate_dir: &str) -> String {
         let (key, location) = match self {
             Source::Git(address) => ("git", address.clone()),
-            Source::Clone(root) if path.is_empty() => ("path", root.display().to_string()),
-            Source::Clone(root) => ("path", root.join(path).display().to_string()),
+            Source::LocalClone(root) if crate_dir.is_empty() => {
+                ("path", root.display().to_string())
+            }
+            Source::LocalClone(root) => ("path", root.join(crate_dir).display().to_string()),
         };
         format!("{key} = {}", toml::Value::String(location))
     }
@@ -61,7 +63,7 @@ impl Source {
         let command = "cargo doc --open -p eddy-bench --no-deps";
         match self {
             Source::Git(address) => format!("`{command}` in a clone of {address}"),
-            Source::Clone(root) => {
+            Source::LocalClone(root) => {
                 format!("`{command} --manifest-path {}/Cargo.toml`", root.display())
             }
         }
@@ -134,7 +136,7 @@ mod tests {
         for (source, key, expected_locations) in [
             (Source::Git(address.to_owned()), "git", [address; 2]),
             (
-                Source::Clone("/my \"clone\"".into()),
+                Source::LocalClone("/my \"clone\"".into()),
                 "path",
                 ["/my \"clone\"", "/my \"clone\"/maelstrom/bench"],
             ),
@@ -160,7 +162,7 @@ mod tests {
         ));
         assert!(matches!(
             Source::find(Some(&format!("{manifest_dir}/.."))),
-            Ok(Source::Clone(_))
+            Ok(Source::LocalClone(_))
         ));
         let problem = Source::find(Some(manifest_dir)).err().unwrap();
         assert!(problem.contains("nor a clone"), "{problem}");

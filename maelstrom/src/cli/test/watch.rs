@@ -30,7 +30,7 @@ pub(super) fn run_on_every_change(
     // A *stamp* consists of a file's size and modification time. In each list of stamps, the first entry is for the
     // program, and the remaining entries are for the program's arguments.
     let mut tested_stamps = program_and_argument_stamps(config);
-    let mut code = run_test()?;
+    let mut exit_code = run_test()?;
     let mut previous_runs = PreviousRuns::default();
     // If an argument is the path of a file, that file is watched too. However, the node itself may write to the file,
     // and such a write must not trigger a rerun. If a file changes during two consecutive tests, assume that the node
@@ -62,7 +62,7 @@ pub(super) fn run_on_every_change(
         loop {
             sleep(POLL_INTERVAL);
             if interrupts.arrived() {
-                return Ok(code);
+                return Ok(exit_code);
             }
             let previous_stamps =
                 std::mem::replace(&mut latest_stamps, program_and_argument_stamps(config));
@@ -75,10 +75,10 @@ pub(super) fn run_on_every_change(
         }
         tested_stamps = latest_stamps;
         eprint_line("\nThe program has changed.");
-        code = run_test().unwrap_or_else(|error| {
+        exit_code = run_test().unwrap_or_else(|error| {
             eprint_line(format_args!("eddy: {error:#}"));
             EXIT_CRASH
         });
     }
-    Ok(code)
+    Ok(exit_code)
 }

@@ -68,23 +68,23 @@ pub(super) fn run(
         },
     };
     // Choose a harness for the task. The result has one job per task, so `jobs[0]` is the only job.
-    let harness = HarnessChoice::choose(&[task], preferences, workbench)?;
+    let choice = HarnessChoice::choose(&[task], preferences, workbench)?;
     // A *swarm* searches for a failure in many short random runs. If the user did not select a harness and the swarm
     // will run in real time, explain why.
-    if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {
-        eprint_line(&harness.announcement);
+    if bench.is_none() && choice.jobs[0].is_real_time_swarm() && !reporting.quiet {
+        eprint_line(&choice.announcement);
     }
     // An option that has no effect gets a warning, not an error. Maelstrom accepts such options, and existing scripts
     // that use them must keep working.
-    for problem in harness.ineffective_options() {
+    for problem in choice.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
-    if reporting.shrink && has_seeds && harness.jobs[0].bench != Bench::Simulated {
+    if reporting.shrink && has_seeds && choice.jobs[0].bench != Bench::Simulated {
         return Err(usage_error(SHRINK_NEEDS_SIMULATION));
     }
     // Catch signals such as Ctrl-C until this function returns, that is, during all runs and while writing reports.
     let _interrupts = Interrupts::watch()?;
-    let (job, start_time) = (&harness.jobs[0], ZonedDateTime::now());
+    let (job, start_time) = (&choice.jobs[0], ZonedDateTime::now());
     // While `is_incomplete` is true, the JUnit report includes a placeholder error. That error makes CI fail if Eddy is
     // killed before all runs have finished.
     let write_junit = |runs: &[RunResult], is_incomplete: bool| {
@@ -97,7 +97,7 @@ pub(super) fn run(
         )
     };
     write_junit(&[], true)?;
-    let result = harness.run()?.remove(0);
+    let result = choice.run()?.remove(0);
     let runs = &result.runs;
     write_junit(runs, result.is_interrupted)?;
     if !has_seeds {

@@ -54,6 +54,7 @@ impl Tracker for SetTracker {
         let node_summary = NodeSummary {
             // The fraction of all known values that the node has.
             fill_fraction: read_values.len() as f64 / total,
+            // Only overdue values count as missing here.
             missing_fraction: overdue_count as f64 / total,
             text: match overdue_count {
                 0 => format!("{} values", read_values.len()),

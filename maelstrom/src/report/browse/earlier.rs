@@ -20,8 +20,8 @@ pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result
     let can_regenerate = matches!(name, "messages.html" | "timeline.html");
     // Earlier versions of Eddy did not write an import map (a `<script type="importmap">` element).
     let is_outdated = !String::from_utf8_lossy(stored_bytes).contains(modules::IMPORT_MAP_TAG);
-    let has_records = run.file(MESSAGES_FILE).is_file() && run.file("test.json").is_file();
-    (can_regenerate && is_outdated && has_records).then(|| render_page(&run, name))
+    let has_run_data = run.file(MESSAGES_FILE).is_file() && run.file("test.json").is_file();
+    (can_regenerate && is_outdated && has_run_data).then(|| render_page(&run, name))
 }
 
 fn render_page(run: &RunDirectory, name: &str) -> Result<String> {

@@ -80,7 +80,7 @@ fn maelstrom_run_is_shown_with_its_plots_and_verdict() {
 }
 
 #[test]
-fn compare_page_accepts_only_stored_runs() {
+fn comparison_page_accepts_only_stored_runs() {
     let (_directory, browser) = create_store_and_browser();
     let query = "/compare?a=echo%2F20250101T000000%2B0000&b=echo/20250102T000000%2B0000";
     let (status, page) = get(&browser, query);
@@ -96,7 +96,7 @@ fn compare_page_accepts_only_stored_runs() {
 }
 
 #[test]
-fn unfinished_run_is_not_cached() {
+fn status_of_an_unfinished_run_is_not_cached() {
     let (directory, browser) = create_store_and_browser();
     let run = directory.path().join("store/g-set/20250104T000000+0000");
     assert!(get(&browser, "/").1.contains("died</span>"));

@@ -23,7 +23,8 @@ fn create_run(
     let record = RunRecord::new("g-set", &settings, Seed(7));
     directory.begin(&record).unwrap();
     let history = history(history_text);
-    assert_eq!(directory.write_history(&history), [""; 0]);
+    let write_errors = directory.write_history(&history);
+    assert_eq!(write_errors, [""; 0]);
     if has_results {
         let results = check::check(&history, &GSet, &settings, None);
         let write_errors = directory.write_results(&results, &results.to_json());

@@ -135,10 +135,10 @@ fn decade_ticks(power: i32, last_power: i32) -> impl Iterator<Item = Tick> {
 
 /// Rounds `step` up to 1, 2 or 5 times a power of ten.
 fn round_step_up(step: f64) -> f64 {
-    let power = 10f64.powf(step.log10().floor());
-    let steps = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * power);
+    let power_of_ten = 10f64.powf(step.log10().floor());
+    let steps = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * power_of_ten);
     let fits = |candidate: &f64| *candidate >= step * (1.0 - 1e-9);
-    steps.into_iter().find(fits).unwrap_or(10.0 * power)
+    steps.into_iter().find(fits).unwrap_or(10.0 * power_of_ten)
 }
 
 #[cfg(test)]

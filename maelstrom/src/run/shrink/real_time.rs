@@ -35,7 +35,7 @@ const TRIALS: u64 = 3;
 const REQUIRED_FAILURES: u64 = 2;
 
 /// How many times the smallest test is rerun with fresh seeds, to compute the lower bound on its failure rate.
-const FINAL_TRIALS: u64 = 5;
+const CONFIRMATION_TRIALS: u64 = 5;
 
 /// The confidence level of the lower bound on the failure rate.
 const CONFIDENCE: f64 = 0.95;
@@ -71,7 +71,7 @@ pub fn shrink_real_time(
         Vec::from_iter(search.original_failures.iter().cloned()).join(", "),
     ));
     // The candidates that failed often enough, from largest to smallest.
-    let mut kept_candidates: Vec<Candidate> = Vec::new();
+    let mut kept_candidates: Vec<KeptCandidate> = Vec::new();
     'search: loop {
         for (change, options) in
             smaller_tests(kept_candidates.last().map_or(spec, |last| &last.spec))
@@ -87,7 +87,7 @@ pub fn shrink_real_time(
             print_progress(&format!("{change}: {}", trials.summary()));
             if trials.has_enough_failures() {
                 search.run_duration = trials.longest_duration;
-                kept_candidates.push(Candidate {
+                kept_candidates.push(KeptCandidate {
                     spec: candidate,
                     trials,
                 });
@@ -115,7 +115,7 @@ pub fn shrink_real_time(
 }
 
 /// A smaller test that reproduced the failure often enough, and the results of its runs.
-struct Candidate {
+struct KeptCandidate {
     spec: TestSpec,
     trials: Trials,
 }
@@ -207,16 +207,16 @@ impl Search {
         trials
     }
 
-    /// Runs the smallest test [`FINAL_TRIALS`] times, with seeds that the search did not use. Stops early if time runs
-    /// out.
+    /// Runs the smallest test [`CONFIRMATION_TRIALS`] times, with seeds that the search did not use. Stops early if
+    /// time runs out.
     fn run_confirmation_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         if self.has_time_for(1) {
             print_progress(&format!(
-                "running the smallest test {FINAL_TRIALS} times, from other seeds"
+                "running the smallest test {CONFIRMATION_TRIALS} times, from other seeds"
             ));
         }
-        while self.has_time_for(1) && trials.count < FINAL_TRIALS {
+        while self.has_time_for(1) && trials.count < CONFIRMATION_TRIALS {
             let seed_offset = TRIALS + trials.count;
             self.run_trial(spec, seed_offset, &mut trials);
         }
@@ -386,7 +386,7 @@ mod tests {
         // In this test, a candidate is just a number, which says how many reruns will fail. The candidates are listed
         // from the largest test to the smallest.
         let rerun = |&failed: &u64| Trials {
-            count: FINAL_TRIALS,
+            count: CONFIRMATION_TRIALS,
             failed,
             ..Trials::default()
         };

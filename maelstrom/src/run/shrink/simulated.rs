@@ -66,12 +66,12 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
         print(&format!("\nNOT SHRUNK: {}", reason_not_shrunk(&interrupts)));
         return Ok(false);
     };
-    let runs = counted(trials as usize, "run");
+    let run_count = counted(trials as usize, "run");
     let smallest = spec.reduced(&reduction);
     if interrupts.arrived() {
         let command = command_line(&smallest, seed);
         print(&format!(
-            "\nThe search was interrupted after {runs}. The smallest failing run so far:\nreplay: {command}"
+            "\nThe search was interrupted after {run_count}. The smallest failing run so far:\nreplay: {command}"
         ));
         return Ok(false);
     }
@@ -82,13 +82,13 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     };
     if reduction == initial {
         print(&format!(
-            "\nNOT SHRUNK: no smaller run of seed {seed} failed in the same way, in {runs}.{timeout_note}"
+            "\nNOT SHRUNK: no smaller run of seed {seed} failed in the same way, in {run_count}.{timeout_note}"
         ));
         return Ok(false);
     }
     let size = Size::of(&smallest.simulate(seed)?);
     print(&format!(
-        "\nSHRUNK in {runs}, from {original_size} to {size}.{timeout_note}"
+        "\nSHRUNK in {run_count}, from {original_size} to {size}.{timeout_note}"
     ));
     match perform_run(&smallest, seed, Verbosity::Quiet) {
         Ok(finished) => finished.print(reporting.output()),

@@ -40,7 +40,7 @@ fn workload_options() -> impl Strategy<Value = BTreeMap<String, String>> {
 }
 
 prop_compose! {
-    fn load_and_cluster()(
+    fn workload_and_cluster_config()(
         workload in maybe(select(&["echo", "broadcast", "txn-list-append", "leader-election"][..])),
         rate in maybe(0.0..1000.0),
         time_limit in maybe(1..100u64),
@@ -63,7 +63,7 @@ prop_compose! {
 }
 
 prop_compose! {
-    fn faults_and_seeds()(
+    fn fault_and_seed_config()(
         latency in maybe(0..200u64),
         latency_dist in maybe(select(&[Distribution::Constant, Distribution::Exponential][..])),
         nemesis in maybe(subsequence(vec!["partition".to_owned(), "kill".to_owned()], 0..=2)),
@@ -88,13 +88,13 @@ prop_compose! {
 
 prop_compose! {
     fn config()(
-        load_config in load_and_cluster(),
-        fault_config in faults_and_seeds(),
+        cluster_config in workload_and_cluster_config(),
+        fault_config in fault_and_seed_config(),
         bin in tricky_argument(),
         label in maybe(tricky_argument()),
         node_args in prop::collection::vec(tricky_argument(), 0..3),
     ) -> TestConfig {
-        TestConfig { bin: Some(bin.into()), label, node_args, ..load_config.layered_over(fault_config) }
+        TestConfig { bin: Some(bin.into()), label, node_args, ..cluster_config.layered_over(fault_config) }
     }
 }
 
@@ -116,8 +116,8 @@ proptest! {
 
     #[test]
     fn layering_configs_is_equivalent_to_appending_options(base in config(), overrides in config()) {
-        let without_conflicts = |config| TestConfig { seeds: None, node_args: Vec::new(), ..config };
-        let (base, overrides) = (without_conflicts(base), without_conflicts(overrides));
+        let without_seeds_and_node_args = |config| TestConfig { seeds: None, node_args: Vec::new(), ..config };
+        let (base, overrides) = (without_seeds_and_node_args(base), without_seeds_and_node_args(overrides));
         let appended = format!("{} {}", base.to_shell(), overrides.to_shell());
         prop_assert_eq!(overrides.layered_over(base), parse(&appended));
     }

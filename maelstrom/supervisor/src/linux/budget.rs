@@ -33,7 +33,7 @@ pub struct Budget {
     /// The virtual time at which the current virtual second ends.
     end: Duration,
     limit: Duration,
-    is_starting: bool,
+    is_in_startup: bool,
     /// The real time at which the CPU time is next measured.
     next_measurement: Instant,
     /// The guest's total CPU time at the first measurement in this virtual second, or `None` before that measurement.
@@ -45,7 +45,7 @@ impl Budget {
     pub fn at_start(now: Duration, max_cpu_time: Duration) -> Budget {
         Budget {
             limit: max_cpu_time.mul_f64(STARTUP_LIMIT_FACTOR),
-            is_starting: true,
+            is_in_startup: true,
             ..Budget::new(now, max_cpu_time)
         }
     }
@@ -54,7 +54,7 @@ impl Budget {
         Budget {
             end: now + Duration::from_secs(1),
             limit: max_cpu_time.mul_f64(LIMIT_FACTOR),
-            is_starting: false,
+            is_in_startup: false,
             next_measurement: real_now() + max_cpu_time.mul_f64(FIRST_MEASUREMENT_DELAY_FACTOR),
             baseline: None,
         }
@@ -66,7 +66,7 @@ impl Guest {
     pub(super) fn check_budget(&mut self) -> Result<(), Error> {
         // `outputs[0]` is stdout.
         let has_finished_startup =
-            self.budget.is_starting && !self.streams.outputs[0].bytes.is_empty();
+            self.budget.is_in_startup && !self.streams.outputs[0].bytes.is_empty();
         if has_finished_startup || self.clock.now() >= self.budget.end {
             self.budget = Budget::new(self.clock.now(), self.shared.max_cpu_time);
         }

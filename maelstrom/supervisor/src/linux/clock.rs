@@ -17,7 +17,7 @@ use crate::WALL_CLOCK_ORIGIN;
 pub const WALL_CLOCK_SHM_OFFSET: usize = 4096;
 pub const MONOTONIC_CLOCK_SHM_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 8;
 /// The offset of a counter that says how many more times the guest may read a clock. The counter is reset to
-/// [`MAX_UNTRACED_READS`] whenever virtual time advances.
+/// [`CLOCK_READ_ALLOWANCE`] whenever virtual time advances.
 pub const READS_LEFT_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 16;
 /// The offset of the scratch space, where the supervisor stores arguments for a guest's system calls.
 pub const SCRATCH_OFFSET: usize = 8192;
@@ -33,7 +33,7 @@ pub const TICK_NANOS: i64 = 1100;
 /// How many times a guest may read its clocks while virtual time stands still. After that many reads, the supervisor
 /// assumes that the reading thread is busy-waiting, and delays that thread. For comparison, a guest reads its clocks a
 /// few dozen times to handle one message. A larger limit would make busy-waiting slower to simulate.
-const MAX_UNTRACED_READS: i64 = 500;
+const CLOCK_READ_ALLOWANCE: i64 = 500;
 
 /// Expiry times are rounded up to a multiple of this duration, which equals Linux's default timer slack. Timers with
 /// nearly equal deadlines therefore expire at the same virtual time, and the run's random seed determines their order.
@@ -100,7 +100,7 @@ impl Clock {
             let reading = nanoseconds(origin + self.now).max(self.memory.load(offset));
             self.memory.store(offset, reading);
         }
-        self.memory.store(READS_LEFT_OFFSET, MAX_UNTRACED_READS);
+        self.memory.store(READS_LEFT_OFFSET, CLOCK_READ_ALLOWANCE);
     }
 
     /// Sets the skew of the wall clock to `skew_ms` milliseconds.
@@ -143,7 +143,7 @@ impl Clock {
     pub fn reset_reads_if_exhausted(&self) -> bool {
         let is_exhausted = self.memory.load(READS_LEFT_OFFSET) < 0;
         if is_exhausted {
-            self.memory.store(READS_LEFT_OFFSET, MAX_UNTRACED_READS);
+            self.memory.store(READS_LEFT_OFFSET, CLOCK_READ_ALLOWANCE);
         }
         is_exhausted
     }

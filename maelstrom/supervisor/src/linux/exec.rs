@@ -39,8 +39,8 @@ impl Guest {
         let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
         // Store the path below the stack pointer, where the stack is still unused.
-        let stack = injector.saved_registers.stack_pointer();
-        let path_address = stack - 256;
+        let stack_pointer = injector.saved_registers.stack_pointer();
+        let path_address = stack_pointer - 256;
         tracee.write(path_address, path.as_bytes())?;
         let fd = injector
             .call(
@@ -63,7 +63,7 @@ impl Guest {
 
         // Walk the auxiliary vector. Replace the kernel's random bytes with seeded ones, hide the CPU features that
         // cannot be simulated, and redirect the vDSO.
-        let mut entry_address = auxiliary_vector_address(tracee, stack)?;
+        let mut entry_address = auxiliary_vector_address(tracee, stack_pointer)?;
         loop {
             let [key, value] = tracee.read_words(entry_address)?;
             match key {
@@ -134,9 +134,9 @@ impl Guest {
 
 /// Returns the address of a new program's auxiliary vector. On the initial stack, the vector comes after `argc` and the
 /// null-terminated arrays `argv` and `envp`.
-fn auxiliary_vector_address(tracee: Tracee, stack: u64) -> io::Result<u64> {
-    let [argc] = tracee.read_words(stack)?;
-    let mut address = stack + 8 * (argc + 2);
+fn auxiliary_vector_address(tracee: Tracee, stack_pointer: u64) -> io::Result<u64> {
+    let [argc] = tracee.read_words(stack_pointer)?;
+    let mut address = stack_pointer + 8 * (argc + 2);
     while tracee.read_words(address)? != [0] {
         address += 8;
     }
@@ -194,9 +194,9 @@ struct Injector {
 
 impl Injector {
     fn new(tracee: Tracee) -> Result<Injector, Abort> {
-        let mut header = [0; 5];
-        File::open(format!("/proc/{}/exe", tracee.0))?.read_exact_at(&mut header, 0)?;
-        if header[elf::abi::EI_CLASS] != elf::abi::ELFCLASS64 {
+        let mut elf_header = [0; 5];
+        File::open(format!("/proc/{}/exe", tracee.0))?.read_exact_at(&mut elf_header, 0)?;
+        if elf_header[elf::abi::EI_CLASS] != elf::abi::ELFCLASS64 {
             return Err(unsupported_error("32-bit code").into());
         }
         let saved_registers = tracee.registers()?;

@@ -64,14 +64,14 @@ impl Filter {
         };
         // The header is a 16-byte `struct sock_fprog`, which holds the program's length and address. The program
         // follows the header.
-        let header = SHARED_ADDRESS + SCRATCH_OFFSET as u64;
+        let header_address = SHARED_ADDRESS + SCRATCH_OFFSET as u64;
         let length = program.len() / size_of::<libc::sock_filter>();
-        tracee.write_words(header, [length as u64, header + 16])?;
-        tracee.write(header + 16, program)?;
+        tracee.write_words(header_address, [length as u64, header_address + 16])?;
+        tracee.write(header_address + 16, program)?;
         // By default, seccomp enables slow mitigations against speculative-execution attacks. The filter is not meant
         // as a sandbox, so `SPEC_ALLOW` turns the mitigations off.
         let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW | libc::SECCOMP_FILTER_FLAG_TSYNC;
-        Ok([libc::SECCOMP_SET_MODE_FILTER.into(), flags, header])
+        Ok([libc::SECCOMP_SET_MODE_FILTER.into(), flags, header_address])
     }
 }
 

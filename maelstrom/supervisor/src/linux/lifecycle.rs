@@ -59,11 +59,11 @@ impl Guest {
             return Ok(Outcome::PROCEED);
         }
 
-        let (new_tracee, creator) = (tracee.created_thread()?, self.thread(id).process);
+        let (new_tracee, calling_process) = (tracee.created_thread()?, self.thread(id).process);
         self.last_id += 1;
         let new_id = self.last_id;
         let process = if has_flag(libc::CLONE_THREAD) {
-            creator
+            calling_process
         } else {
             new_id
         };
@@ -71,7 +71,12 @@ impl Guest {
             .insert(new_id, Thread::new(new_tracee, process));
         new_tracee.wait()?;
         if process == new_id {
-            self.add_process(new_id, new_tracee, creator, self.processes[&creator].group)?;
+            self.add_process(
+                new_id,
+                new_tracee,
+                calling_process,
+                self.processes[&calling_process].group,
+            )?;
             *self.breakpoints(new_id) = self.breakpoints(id).clone();
         }
         // With the `SETTID` flags, the kernel has stored the new thread's real ID in the guest's memory. Overwrite it
@@ -186,7 +191,9 @@ impl Guest {
         tracee.reap()?;
         self.threads.remove(&id);
         if remaining_threads == 1 {
-            self.wake_where(|owner, event| owner == process && matches!(event, Event::LastThread));
+            self.wake_where(|waiting_process, event| {
+                waiting_process == process && matches!(event, Event::LastThread)
+            });
         }
         Ok(Outcome::Gone)
     }
@@ -228,8 +235,8 @@ impl Guest {
             self.processes.remove(&process);
         }
         self.record_signal(parent);
-        self.wake_where(|owner, event| match event {
-            Event::ChildExit => owner == parent,
+        self.wake_where(|waiting_process, event| match event {
+            Event::ChildExit => waiting_process == parent,
             Event::VforkDone(child) => *child == process,
             _ => false,
         });

@@ -73,11 +73,11 @@ impl Supervisor {
         })))
     }
 
-    /// Makes `directory` available to guests at the path `name`, such as `/data`.
-    pub fn mount(&self, directory: &Path, name: &Path) -> Result<(), Error> {
+    /// Makes `directory` available to guests at `guest_path`, such as `/data`.
+    pub fn mount(&self, directory: &Path, guest_path: &Path) -> Result<(), Error> {
         let mut mounts = self.0.mounts.borrow_mut();
         mounts
-            .add(directory, name)
+            .add(directory, guest_path)
             .map_err(system_error("read a directory"))
     }
 

@@ -26,7 +26,7 @@ const INSTANT_LIMIT_FACTOR: u32 = 2;
 
 /// [`Alarm::Computing`], if enabled, is raised once a step has used this much CPU time. The kernel counts CPU time in
 /// ticks of 10 ms, so this is two ticks. A typical message handler takes far less than one tick.
-const COMPUTING_ALARM_THRESHOLD: Duration = Duration::from_millis(20);
+const SPIN_ALARM_THRESHOLD: Duration = Duration::from_millis(20);
 
 /// The longest wall-clock time that a guest thread may sleep in one system call.
 const MAX_BLOCKED_TIME: Duration = Duration::from_secs(5);
@@ -58,7 +58,7 @@ struct WatchState {
     /// The sequence numbers of the current step and the current instant.
     step: u64,
     instant: u64,
-    computing_alarm_enabled: bool,
+    is_spin_alarm_enabled: bool,
     alarm: Option<Alarm>,
     is_finished: bool,
 }
@@ -84,12 +84,12 @@ impl Watchdog {
         let mut state = lock(&self.state);
         state.instant += 1;
         state.alarm = None;
-        state.computing_alarm_enabled = false;
+        state.is_spin_alarm_enabled = false;
     }
 
     /// Sets whether [`Alarm::Computing`] is raised during the rest of this instant.
     pub fn set_computing_alarm_enabled(&self, enabled: bool) {
-        lock(&self.state).computing_alarm_enabled = enabled;
+        lock(&self.state).is_spin_alarm_enabled = enabled;
     }
 
     /// Waits for a resumed thread to stop.
@@ -201,7 +201,7 @@ impl Sampler {
             Some(Alarm::CpuLimit(self.instant_cpu + supervisor_cpu))
         } else if !stat.is_sleeping {
             self.blocked_time = Duration::ZERO;
-            (state.computing_alarm_enabled && self.step_cpu >= COMPUTING_ALARM_THRESHOLD)
+            (state.is_spin_alarm_enabled && self.step_cpu >= SPIN_ALARM_THRESHOLD)
                 .then_some(Alarm::Computing)
         } else if is_in_write(tracee) {
             Some(Alarm::FullPipe)

@@ -67,7 +67,7 @@ fn timeouts_expire_in_virtual_time() {
 }
 
 #[test]
-fn signals_interrupt_waits() {
+fn blocking_calls_are_interrupted_by_signals() {
     if !can_trace() {
         return;
     }
@@ -85,7 +85,7 @@ fn signals_interrupt_waits() {
 /// `fork` returns a virtual (simulated) process ID. `waitpid` and `waitid` must accept that ID and also return it. The
 /// program's first child exits with status 7 after 2 s. Its second child is then killed by signal 15.
 #[test]
-fn wait_calls_use_virtual_process_ids() {
+fn waitpid_and_waitid_use_virtual_process_ids() {
     if !can_trace() {
         return;
     }
@@ -93,7 +93,7 @@ fn wait_calls_use_virtual_process_ids() {
 }
 
 #[test]
-fn large_pipe_and_socket_writes_complete() {
+fn large_writes_to_pipes_and_sockets_complete() {
     if !can_trace() {
         return;
     }

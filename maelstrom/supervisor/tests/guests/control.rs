@@ -142,8 +142,8 @@ fn refused_syscall_is_recorded() {
 const DETACHED_PROCESS_SCRIPT: &str =
     "setsid sh -c 'read id rest < /proc/self/stat; echo $id; read line'; true";
 
-fn is_running(id: &str) -> bool {
-    let stat = std::fs::read_to_string(Path::new("/proc").join(id.trim()).join("stat"));
+fn is_running(pid: &str) -> bool {
+    let stat = std::fs::read_to_string(Path::new("/proc").join(pid.trim()).join("stat"));
     // The states `Z` (zombie) and `X` (dead) mean that the process has exited.
     stat.is_ok_and(|stat| !stat.contains(") Z") && !stat.contains(") X"))
 }
@@ -154,10 +154,10 @@ fn dropping_a_guest_kills_its_descendants() {
         return;
     }
     let mut guest = start_guest(shell(DETACHED_PROCESS_SCRIPT), 0);
-    let id = run_until_idle(&mut guest).unwrap();
-    assert!(is_running(&id));
+    let pid = run_until_idle(&mut guest).unwrap();
+    assert!(is_running(&pid));
     drop(guest);
-    assert!(!is_running(&id));
+    assert!(!is_running(&pid));
 }
 
 #[test]
@@ -167,15 +167,15 @@ fn leaked_guest_is_killed_when_supervisor_thread_exits() {
     }
     let supervise = || {
         let mut guest = start_guest(shell(DETACHED_PROCESS_SCRIPT), 0);
-        let id = run_until_idle(&mut guest).unwrap();
-        assert!(is_running(&id));
+        let pid = run_until_idle(&mut guest).unwrap();
+        assert!(is_running(&pid));
         std::mem::forget(guest);
-        id
+        pid
     };
-    let id = std::thread::spawn(supervise).join().unwrap();
+    let pid = std::thread::spawn(supervise).join().unwrap();
     let has_ended = (0..3000).any(|_| {
         std::thread::sleep(Duration::from_millis(10));
-        !is_running(&id)
+        !is_running(&pid)
     });
     assert!(has_ended);
 }
@@ -186,11 +186,11 @@ fn concurrent_supervisors_produce_identical_output() {
         return;
     }
     let script = "for i in 1 2 3; do echo $$ $i | cat & done; wait; date +%N";
-    let replay = || Vec::from_iter((0..5).map(|seed| guest_output(shell(script), seed)));
-    let expected = replay();
+    let collect_outputs = || Vec::from_iter((0..5).map(|seed| guest_output(shell(script), seed)));
+    let expected = collect_outputs();
     std::thread::scope(|scope| {
         for _ in 0..4 {
-            scope.spawn(|| assert_eq!(replay(), expected));
+            scope.spawn(|| assert_eq!(collect_outputs(), expected));
         }
     });
 }

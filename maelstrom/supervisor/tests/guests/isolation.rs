@@ -17,7 +17,7 @@ use crate::{
 };
 
 #[test]
-fn new_file_does_not_look_old() {
+fn new_directory_does_not_look_old() {
     if !can_trace() {
         return;
     }
@@ -153,7 +153,7 @@ fn pipes_are_unaffected_by_exhausted_user_quota() {
     let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap();
     // Linux limits the total size of a user's pipes. Exhaust that quota with pipes of the default size, 16 pages. The
     // kernel then makes new pipes smaller.
-    let count = limit.trim().parse::<usize>().unwrap() / 16;
-    let _pipes = Vec::from_iter((0..count).map(|_| std::io::pipe().unwrap().0));
+    let pipe_count = limit.trim().parse::<usize>().unwrap() / 16;
+    let _pipes = Vec::from_iter((0..pipe_count).map(|_| std::io::pipe().unwrap().0));
     assert!(run_cases() == baseline);
 }

@@ -113,7 +113,7 @@ fn preemption_exposes_goroutine_races() {
 }
 
 #[test]
-fn goroutine_that_spins_on_a_paused_lock_holder_finishes_deterministically() {
+fn spin_lock_with_a_paused_holder_is_correct_and_deterministic() {
     if !can_trace() {
         return;
     }

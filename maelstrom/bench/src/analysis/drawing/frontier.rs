@@ -325,9 +325,10 @@ impl Axis {
             (-4..9).flat_map(move |power| digits.iter().map(move |digit| digit * 10f64.powi(power)))
         };
         let mut ticks: Vec<f64> = if !self.is_logarithmic {
-            let step = tick_candidates(&[1.0, 2.0, 5.0]).find(|step| 6.0 * step >= self.high);
+            let spacing =
+                tick_candidates(&[1.0, 2.0, 5.0]).find(|spacing| 6.0 * spacing >= self.high);
             (0..=6)
-                .map(|i| f64::from(i) * step.unwrap_or(self.high))
+                .map(|i| f64::from(i) * spacing.unwrap_or(self.high))
                 .collect()
         } else if self.high / self.low > 2000.0 {
             tick_candidates(&[1.0]).collect()

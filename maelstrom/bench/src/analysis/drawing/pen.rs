@@ -51,14 +51,14 @@ pub(super) fn text_width(text: &str, font_size: f64) -> f64 {
     text.chars().map(char_width).sum::<f64>() * font_size
 }
 
-/// Wraps `text` into lines that are at most `width_max` pixels wide. Lines break only at spaces.
-pub(super) fn wrap(text: &str, font_size: f64, width_max: f64) -> Vec<String> {
+/// Wraps `text` into lines that are at most `max_width` pixels wide. Lines break only at spaces.
+pub(super) fn wrap(text: &str, font_size: f64, max_width: f64) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {
         match lines.last_mut() {
             Some(line)
                 if text_width(line, font_size) + text_width(word, font_size) + font_size * 0.4
-                    <= width_max =>
+                    <= max_width =>
             {
                 line.push(' ');
                 line.push_str(word);

@@ -128,12 +128,12 @@ impl<'a> Placement<'a> {
     /// Positions the columns so that no marks overlap. The wide layout also spreads the columns across the width of the
     /// page.
     fn place_columns(&mut self) {
-        let log_elapsed_ms =
+        let log10_of_elapsed_ms =
             |pair: &[Duration]| (1.0 + (pair[1] - pair[0]).as_secs_f64() * 1000.0).log10();
         let gap_weights = self
             .column_times
             .windows(2)
-            .map(|pair| 1.0 + 0.5 * log_elapsed_ms(pair));
+            .map(|pair| 1.0 + 0.5 * log10_of_elapsed_ms(pair));
         let gap_weights: Vec<f64> = gap_weights.collect();
         let name_extent = |name: &String| {
             self.layout

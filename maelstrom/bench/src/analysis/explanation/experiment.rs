@@ -143,7 +143,7 @@ fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomal
         _ => {
             // `anomaly.draft` is the unfinished explanation of the anomaly, and lists the operations involved. The
             // anomaly recurs if the checker rejects one of those operations in the replay.
-            let shown_indices = anomaly.draft.operation_indices();
+            let involved_indices = anomaly.draft.operation_indices();
             let is_same = |a: &Operation, b: &Operation| {
                 (a.process, a.time, &a.value) == (b.process, b.time, &b.value)
             };
@@ -153,9 +153,9 @@ fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomal
                 .filter_map(|contradiction| replay.history.get(*contradiction.operations.last()?));
             rejected_operations.into_iter().any(|rejected_operation| {
                 original
-                    .operations(&shown_indices)
+                    .operations(&involved_indices)
                     .iter()
-                    .any(|shown_operation| is_same(shown_operation, rejected_operation))
+                    .any(|involved_operation| is_same(involved_operation, rejected_operation))
             })
         }
     }

@@ -125,15 +125,15 @@ impl Explanation {
     }
 
     /// Builds an explanation that lists the run's first few operations and faults. This is for runs in which the
-    /// workload's checker found no anomaly. `claim` becomes the headline.
+    /// workload's checker found no anomaly.
     pub fn of_operations(
         results: &Results,
         history: &History,
         messages: Option<&MessageTable>,
-        claim: String,
+        headline: String,
     ) -> Explanation {
         let records = Records::new(results, history, messages);
-        anomaly::first_operations(&records).finish("", &claim, None)
+        anomaly::first_operations(&records).finish("", &headline, None)
     }
 
     /// Returns the names of the faults that this explanation mentions, such as `partition`. A fault is included if its

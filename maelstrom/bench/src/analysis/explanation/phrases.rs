@@ -60,9 +60,9 @@ impl<'a> KeyAccess<'a> {
                             }
                             _ => None,
                         });
-                let first_read = ops_on_key.clone().next();
+                let first_op = ops_on_key.clone().next();
                 let first_read =
-                    first_read.filter(|(is_read, _)| *is_read && ok_completion.is_some());
+                    first_op.filter(|(is_read, _)| *is_read && ok_completion.is_some());
                 let last_write = ops_on_key.rfind(|(is_read, _)| !is_read);
                 (
                     first_read.map(|(_, observed)| observed),

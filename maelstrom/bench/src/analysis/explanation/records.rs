@@ -15,7 +15,7 @@ use crate::check::{Contradiction, Results};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::net::Fate;
-use crate::service::NAMES;
+use crate::service::NAMES as SERVICE_NAMES;
 use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
 
 /// The empty message table, for runs that recorded no messages.
@@ -35,7 +35,7 @@ pub(super) struct Records<'a> {
 }
 
 /// The maximum number of reads that `recent_set_reads` returns.
-const SEARCHED_READS_MAX: usize = 1000;
+const RECENT_READS_MAX: usize = 1000;
 
 /// A read of a set. `has_element` says whether the read returned the element that the caller is looking for.
 pub(super) struct SetRead<'a> {
@@ -118,7 +118,7 @@ impl<'a> Records<'a> {
             .clients()
             .rev()
             .filter(|op| op.kind == Kind::Ok && op.f == "read");
-        let set_reads = reads.take(SEARCHED_READS_MAX).map(|read| SetRead {
+        let set_reads = reads.take(RECENT_READS_MAX).map(|read| SetRead {
             read,
             node: self.node(read),
             has_element: read.value.as_seq().unwrap_or_default().contains(element),
@@ -129,9 +129,9 @@ impl<'a> Records<'a> {
     /// Capitalizes a sentence, unless it begins with the name of a node or service.
     pub fn capitalized(&self, text: &str) -> String {
         let first_word = text.split([' ', ',']).next().unwrap_or_default();
-        let mentions_word =
+        let node_field_matches =
             |op: &Operation| op.value.get("node").and_then(Value::as_str) == Some(first_word);
-        let is_name = NAMES.contains(&first_word)
+        let is_name = SERVICE_NAMES.contains(&first_word)
             || self
                 .results
                 .settings()
@@ -139,7 +139,7 @@ impl<'a> Records<'a> {
                 .iter()
                 .any(|node| node == first_word)
             || self.endpoint_index(first_word).is_some()
-            || (self.table.rows.is_empty() && self.history.clients().any(mentions_word));
+            || (self.table.rows.is_empty() && self.history.clients().any(node_field_matches));
         let mut chars = text.chars();
         match chars.next() {
             Some(first) if !is_name => first.to_uppercase().chain(chars).collect(),

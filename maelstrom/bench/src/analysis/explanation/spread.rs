@@ -145,11 +145,11 @@ pub(super) fn describe_undelivered(table: &MessageTable, undelivered_rows: &[usi
     let Some(last) = undelivered_rows.last().map(|&row| &table.rows[row]) else {
         return "no node sent it there".to_owned();
     };
-    let ([from, _], fate) = (table.ends(last), table.fate(last));
+    let ([from, _], cause) = (table.ends(last), table.fate(last));
     match undelivered_rows.len() {
-        1 => format!("{from} sent it once, {fate}, and no node sent it again"),
+        1 => format!("{from} sent it once, {cause}, and no node sent it again"),
         count => format!(
-            "none of the {count} messages with it arrived (the last because {fate}), and no node sent it again"
+            "none of the {count} messages with it arrived (the last because {cause}), and no node sent it again"
         ),
     }
 }

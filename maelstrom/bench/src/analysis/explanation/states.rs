@@ -123,8 +123,8 @@ mod tests {
             panic!("expected the picture to be a timeline");
         };
         let labels = timeline.marks.iter().flat_map(|mark| {
-            let states = mark.beside.iter();
-            let states = states.filter_map(|text| text.strip_prefix("state: "));
+            let texts = mark.beside.iter();
+            let states = texts.filter_map(|text| text.strip_prefix("state: "));
             states.map(|state| format!("{}: {state}", timeline.lanes[mark.lanes[0]]))
         });
         labels.collect()
@@ -169,7 +169,10 @@ mod tests {
             annotations(explain_stale_read(), &states),
             ["n0: leader, term 2", "n1: leader, term 1"]
         );
-        let single_leader = [(0, "n0", r#"{"role":"follower"}"#), states[1]];
-        assert_eq!(annotations(explain_stale_read(), &single_leader), [""; 0]);
+        let states_with_one_leader = [(0, "n0", r#"{"role":"follower"}"#), states[1]];
+        assert_eq!(
+            annotations(explain_stale_read(), &states_with_one_leader),
+            [""; 0]
+        );
     }
 }

@@ -34,7 +34,7 @@ pub use pack::base64;
 const MAX_MESSAGES: usize = 400_000;
 
 /// The maximum size of all message bodies together, in bytes before compression.
-const MAX_BODIES_BYTES: usize = 40 << 20;
+const MAX_TOTAL_BODY_BYTES: usize = 40 << 20;
 
 /// The maximum size of one body, in bytes. In a run with very many messages, bodies are cut shorter than this.
 const MAX_BODY_BYTES: usize = 4000;
@@ -124,7 +124,7 @@ impl<'a> Recording<'a> {
         if let Some(explanation) = explanation {
             findings[0]["events"] = explanation.events.iter().map(event_json).collect();
         }
-        let evidence_indices = anomalies
+        let anomalous_operations = anomalies
             .iter()
             .flat_map(|finding| &finding.operations)
             .copied()
@@ -149,7 +149,7 @@ impl<'a> Recording<'a> {
         let client_position =
             |invocation: &Operation| *clients.get(&invocation.index).unwrap_or(&-1);
         let (operations, functions) =
-            operation_columns(workload, history, evidence_indices, &client_position);
+            operation_columns(workload, history, anomalous_operations, &client_position);
         let end = history.end();
         let columns = Columns {
             workload,
@@ -183,14 +183,14 @@ impl<'a> Recording<'a> {
             lines: Vec::new(),
             has_more_lines: false,
         };
-        let bytes_per_body = MAX_BODIES_BYTES / rows.len().max(1);
-        let bytes_max = bytes_per_body.clamp(80, MAX_BODY_BYTES);
+        let bytes_per_body = MAX_TOTAL_BODY_BYTES / rows.len().max(1);
+        let max_bytes = bytes_per_body.clamp(80, MAX_BODY_BYTES);
         let shortened_body = |row| {
             let body = table.body(row);
-            if body.len() <= bytes_max && !body.contains('\n') {
+            if body.len() <= max_bytes && !body.contains('\n') {
                 return Cow::Borrowed(body);
             }
-            let prefix = &body[..floor_char_boundary(body, bytes_max)];
+            let prefix = &body[..floor_char_boundary(body, max_bytes)];
             let ellipsis = if prefix.len() < body.len() { "…" } else { "" };
             Cow::Owned(prefix.replace('\n', " ") + ellipsis)
         };
@@ -230,12 +230,12 @@ impl<'a> Recording<'a> {
     }
 
     /// Adds the nodes' reports of their own state. Each report has the format of a line in `states.jsonl`. Stops when
-    /// the total size of the reports reaches `MAX_BODIES_BYTES`.
+    /// the total size of the reports reaches `MAX_TOTAL_BODY_BYTES`.
     pub fn with_states(mut self, states: &StateLog) -> Recording<'a> {
         let mut bytes = 0;
         let is_within_limit = |report: &&StateReport| {
             bytes += report.update.json().len();
-            bytes <= MAX_BODIES_BYTES
+            bytes <= MAX_TOTAL_BODY_BYTES
         };
         let column = states
             .reports

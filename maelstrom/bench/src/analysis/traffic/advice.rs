@@ -10,18 +10,18 @@ use super::{Path, Traffic, ValueStats};
 
 /// A cost is reported if it accounts for at least this fraction of all messages. In the last step of the broadcast
 /// lesson, all costs are below this threshold. Every earlier step has a cost above it.
-const REPORTED_SHARE_MIN: f64 = 0.25;
+const MIN_REPORTED_SHARE: f64 = 0.25;
 
 /// The nodes are considered to use batching if the average message carries at least this many values.
-const VALUES_PER_BATCH_MIN: f64 = 2.0;
+const MIN_VALUES_PER_BATCH: f64 = 2.0;
 
 /// The minimum rate at which batching pays off, in values per second. At a lower rate, a node would collect fewer than
 /// two values in a typical batching interval (200 ms).
-const BATCHABLE_RATE_MIN: f64 = 10.0;
+const MIN_RATE_FOR_BATCHING: f64 = 10.0;
 
 /// A value may wait at a node because the node deliberately holds it back, or merely because of a scheduling delay. A
 /// wait counts as deliberate if it takes at least this fraction of the value's total travel time.
-const DELIBERATE_WAIT_SHARE_MIN: f64 = 0.1;
+const MIN_DELIBERATE_WAIT_SHARE: f64 = 0.1;
 
 /// The maximum number of hops between two nodes in a star topology. In a star, all nodes connect to one hub.
 const STAR_HOPS: usize = 2;
@@ -85,7 +85,7 @@ fn broadcast_advice(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Ad
         // The step `star` fixes the topology, so it takes priority.
         Some(cost_advice) if cost_advice.step == "star" => Some(cost_advice),
         cost_advice => latency_limit_advice()
-            .or_else(|| deep_tree_wait_advice(slowest_path?))
+            .or_else(|| waiting_at_many_hops_advice(slowest_path?))
             .or(cost_advice)
             .or_else(|| unsynchronized_batch_advice(slowest_path?)),
     }
@@ -118,7 +118,7 @@ fn long_path_advice(path: &Path, limit_ms: f64) -> Option<Advice> {
 
 /// Recommends a star topology if `path` has many hops, and the value spends more time waiting at nodes than in the
 /// network.
-fn deep_tree_wait_advice(path: &Path) -> Option<Advice> {
+fn waiting_at_many_hops_advice(path: &Path) -> Option<Advice> {
     (path.hops.len() > STAR_HOPS && path.waiting_ms() > path.network_ms()).then(|| {
         let finding = format!(
             "The slowest value needs {} hops, and waits at nodes for {:.0} of its {:.0} ms.",
@@ -131,7 +131,7 @@ fn deep_tree_wait_advice(path: &Path) -> Option<Advice> {
     })
 }
 
-/// Returns the advice for the largest cost, or `None` if all costs are below `REPORTED_SHARE_MIN`.
+/// Returns the advice for the largest cost, or `None` if all costs are below `MIN_REPORTED_SHARE`.
 fn largest_cost_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> {
     let costs = &stats.costs;
     let share = |messages: f64| messages / traffic.messages as f64;
@@ -154,12 +154,12 @@ fn largest_cost_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> 
         describe_cost(costs.empty, "exchanges that carry no value"),
         "Send a batch only when a value is waiting for that neighbor.",
     );
-    let is_busy = stats.per_second >= BATCHABLE_RATE_MIN;
+    let is_busy = stats.per_second >= MIN_RATE_FOR_BATCHING;
     // Each candidate pairs a cost with the advice that reduces it. Empty messages count only in a busy run. In a quiet
     // run, even a good design sends many empty messages as heartbeats.
     let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty_message_advice)));
-    let is_batched = stats.per_message() >= VALUES_PER_BATCH_MIN;
-    if is_batched && traffic.share(traffic.needless_retries) < REPORTED_SHARE_MIN / 2.0 {
+    let is_batched = stats.per_message() >= MIN_VALUES_PER_BATCH;
+    if is_batched && traffic.share(traffic.needless_retries) < MIN_REPORTED_SHARE / 2.0 {
         // The nodes send batches and rarely retry needlessly, so they probably gossip periodically. Such nodes have no
         // retry timeout, so `resend_advice` does not apply. A batch is wasted only if all of its values are resent,
         // because a batch with a new value is needed anyway.
@@ -199,7 +199,7 @@ fn largest_cost_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> 
     }
     candidates
         .into_iter()
-        .filter(|(messages, _)| share(*messages) >= REPORTED_SHARE_MIN)
+        .filter(|(messages, _)| share(*messages) >= MIN_REPORTED_SHARE)
         .max_by(|(a, _), (b, _)| a.total_cmp(b))
         .map(|(_, advice)| advice)
 }
@@ -235,7 +235,7 @@ fn batching_advice(stats: &ValueStats) -> Advice {
     // `tree_links` counts each edge twice, once per direction.
     let rate_per_link =
         stats.per_second * (stats.tree_links / 2) as f64 / stats.links.max(1) as f64;
-    if stats.links > stats.tree_links && rate_per_link < BATCHABLE_RATE_MIN {
+    if stats.links > stats.tree_links && rate_per_link < MIN_RATE_FOR_BATCHING {
         remedy += &format!(
             " Each of the {} links carries only {rate_per_link:.1} new values per second, so send them through a hub, \
              where batches fill up.",
@@ -255,7 +255,7 @@ fn batching_advice(stats: &ValueStats) -> Advice {
 /// Recommends piggybacking acknowledgements on other messages, if `share` is large enough. `share` is the fraction of
 /// messages that carry nothing but an acknowledgement.
 fn piggyback_advice(share: f64) -> Option<Advice> {
-    (share >= REPORTED_SHARE_MIN).then(|| {
+    (share >= MIN_REPORTED_SHARE).then(|| {
         Advice::new(
             "rounds",
             format!(
@@ -274,7 +274,7 @@ fn unsynchronized_batch_advice(path: &Path) -> Option<Advice> {
         .hops
         .iter()
         .map(|hop| hop.waiting_ms)
-        .filter(|&ms| ms >= DELIBERATE_WAIT_SHARE_MIN * total_ms)
+        .filter(|&ms| ms >= MIN_DELIBERATE_WAIT_SHARE * total_ms)
         .count();
     (wait_count >= 2 && path.waiting_ms() > path.network_ms() / 2.0).then(|| {
         let finding = format!(

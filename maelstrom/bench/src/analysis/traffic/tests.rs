@@ -187,13 +187,13 @@ fn simulate_batches(first_value: impl Fn(i64) -> i64, is_acknowledged: bool) -> 
 }
 
 #[test]
-fn batching_gets_rounds_advice_with_acks_and_timed_advice_without() {
-    let acknowledged = simulate_batches(|batch| 10 * batch, true);
-    let stats = acknowledged.values.as_ref().unwrap();
+fn advice_for_batches_depends_on_whether_they_are_acknowledged() {
+    let traffic = simulate_batches(|batch| 10 * batch, true);
+    let stats = traffic.values.as_ref().unwrap();
     let path = stats.slowest.as_ref().unwrap();
     assert_eq!(stats.per_message(), 10.0);
     assert_eq!((path.network_ms(), path.waiting_ms()), (200.0, 350.0));
-    assert_eq!(advised_step(&acknowledged, None), Some("rounds"));
+    assert_eq!(advised_step(&traffic, None), Some("rounds"));
     assert_eq!(
         advised_step(&simulate_batches(|batch| 10 * batch, false), None),
         Some("timed")
@@ -304,7 +304,7 @@ fn lost_value_gets_retry_advice_unless_the_node_already_retries() {
 }
 
 #[test]
-fn repeated_request_is_a_retry_only_before_its_reply() {
+fn repeated_request_counts_as_retry_until_a_reply_arrives() {
     let mut log = LogBuilder::default();
     let endpoints = ["n0", "n1"];
     log.send(0, endpoints, gossip_body(1), None);
@@ -332,7 +332,7 @@ fn repeated_request_is_a_retry_only_before_its_reply() {
 /// A node sends many requests to Maelstrom's `lin-kv` service. For `kafka`, the advice is to give each log a leader
 /// (the step `leader`). For `g-counter`, it is to serve reads from memory (the step `memory`).
 #[test]
-fn advice_on_service_load_depends_on_the_workload() {
+fn advice_on_heavy_use_of_a_service_depends_on_the_workload() {
     let mut log = LogBuilder::default();
     for at_ms in 0..VALUE_COUNT {
         log.call(at_ms, ["n0", "lin-kv"], json!({ "type": "read", "key": 1 }));

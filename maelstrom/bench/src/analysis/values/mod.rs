@@ -84,7 +84,7 @@ impl<'a> ValueFields<'a> {
         values: &[String],
     ) -> Option<ValueFields<'a>> {
         let client_values = client_values(history, table, value_kind, table.rows.len());
-        ValueFields::infer_from_prefix(table, table.rows.len(), value_kind, client_values, values)
+        ValueFields::learn_from_rows(table, table.rows.len(), value_kind, client_values, values)
     }
 
     /// Like [`learn`](ValueFields::learn), but traces a sample of the set elements and needs no history. Considers only
@@ -93,11 +93,11 @@ impl<'a> ValueFields<'a> {
         let client_values = client_values(&History::default(), table, ValueKind::Elements, end);
         let step = client_values.len().div_ceil(SET_SAMPLE_SIZE).max(1);
         let sample: Vec<String> = client_values.keys().step_by(step).cloned().collect();
-        ValueFields::infer_from_prefix(table, end, ValueKind::Elements, client_values, &sample)
+        ValueFields::learn_from_rows(table, end, ValueKind::Elements, client_values, &sample)
     }
 
     /// Finds the trusted fields and traces `values`. Considers only the rows before `end`.
-    fn infer_from_prefix(
+    fn learn_from_rows(
         table: &'a MessageTable,
         end: usize,
         value_kind: ValueKind,

@@ -100,7 +100,7 @@ impl Threads {
         for (word_index, &bits) in self.free.iter().enumerate() {
             let count = bits.count_ones() as usize;
             if remaining < count {
-                return set_bits(bits)
+                return positions_of_ones(bits)
                     .nth(remaining)
                     .map(|bit| word_index * WORD_BITS + bit);
             }
@@ -126,7 +126,7 @@ impl Threads {
         let words = self.free.iter().enumerate().skip(start / WORD_BITS);
         words
             .flat_map(|(word_index, &bits)| {
-                set_bits(bits).map(move |bit| word_index * WORD_BITS + bit)
+                positions_of_ones(bits).map(move |bit| word_index * WORD_BITS + bit)
             })
             .skip_while(move |&thread| thread < start)
     }
@@ -177,8 +177,7 @@ impl Threads {
     }
 }
 
-/// Returns the positions of the bits that are 1.
-fn set_bits(mut bits: u64) -> impl Iterator<Item = usize> {
+fn positions_of_ones(mut bits: u64) -> impl Iterator<Item = usize> {
     std::iter::from_fn(move || {
         let bit = bits.trailing_zeros() as usize;
         bits &= bits.checked_sub(1)?;

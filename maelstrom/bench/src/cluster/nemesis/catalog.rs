@@ -31,7 +31,7 @@ pub struct FaultSpec {
 }
 
 impl FaultSpec {
-    /// Creates a catalog entry. `make` constructs the fault. In a run, the fault starts and stops repeatedly; see
+    /// Creates a catalog entry. `make_fault` constructs the fault. In a run, the fault starts and stops repeatedly; see
     /// [`Fault::every`].
     ///
     /// ```
@@ -46,7 +46,7 @@ impl FaultSpec {
     /// ```
     pub fn new<F: Fault + 'static>(
         name: impl Into<Cow<'static, str>>,
-        make: impl Fn() -> F + Send + Sync + 'static,
+        make_fault: impl Fn() -> F + Send + Sync + 'static,
     ) -> FaultSpec {
         let name = name.into();
         FaultSpec {
@@ -56,7 +56,7 @@ impl FaultSpec {
             stop: format!("stop-{name}").into(),
             name,
             is_simulated_only: false,
-            build_schedule: Arc::new(move |interval| make().every(interval)),
+            build_schedule: Arc::new(move |interval| make_fault().every(interval)),
         }
     }
 

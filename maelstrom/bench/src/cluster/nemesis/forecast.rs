@@ -57,21 +57,24 @@ mod tests {
 
     #[test]
     fn skipping_a_fault_does_not_change_later_faults() {
-        let records = |kept: Kept| {
+        let records_when_keeping = |kept: Kept| {
             let schedule = Partition::any().every(Duration::from_secs(1));
             let mut nemesis = Nemesis::new(vec![schedule]).keep(kept);
             let (nodes, mut rng) = (nodes(5), Seed(1).stream(RNG_STREAM));
             let mut cx = FaultContext::detached(&nodes, &mut rng);
-            let act = |_| {
+            let next_record = |_| {
                 let at = nemesis.next_at()?;
                 Some((at, nemesis.act(at, &mut cx)?))
             };
             (0..6)
-                .filter_map(act)
+                .filter_map(next_record)
                 .collect::<Vec<(Duration, FaultRecord)>>()
         };
         // Each partition produces two records, one for its start and one for its end. A run that keeps only the third
         // partition (index 2) must therefore produce the last two of the full run's six records.
-        assert_eq!(records(Kept::Only([2].into())), records(Kept::All)[4..]);
+        assert_eq!(
+            records_when_keeping(Kept::Only([2].into())),
+            records_when_keeping(Kept::All)[4..]
+        );
     }
 }

@@ -115,7 +115,7 @@ impl Pause {
 struct NodeOutage {
     target: Target,
     transitions: [Transition; 2],
-    nodes: Vec<usize>,
+    affected_nodes: Vec<usize>,
 }
 
 impl NodeOutage {
@@ -123,19 +123,24 @@ impl NodeOutage {
         NodeOutage {
             target,
             transitions,
-            nodes: Vec::new(),
+            affected_nodes: Vec::new(),
         }
     }
 }
 
 impl Fault for NodeOutage {
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
-        self.nodes = self.target.sample(cx.nodes.len(), cx.rng);
-        apply_transition(cx, &self.nodes, self.target.to_edn(), self.transitions[0])
+        self.affected_nodes = self.target.sample(cx.nodes.len(), cx.rng);
+        apply_transition(
+            cx,
+            &self.affected_nodes,
+            self.target.to_edn(),
+            self.transitions[0],
+        )
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
-        let nodes = std::mem::take(&mut self.nodes);
+        let nodes = std::mem::take(&mut self.affected_nodes);
         apply_transition(cx, &nodes, Value::keyword("all"), self.transitions[1])
     }
 

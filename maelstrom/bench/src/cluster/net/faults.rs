@@ -78,7 +78,7 @@ pub struct Faults {
     /// index*: its position in the sequence of all selected messages.
     eligible_messages: Kept,
     /// How many times a fault has selected a message. This count is also the next selection index.
-    affected_count: u64,
+    selected_count: u64,
     intervention: Option<Intervention>,
     pub(super) dropped: DroppedMessages,
     /// Partitions do not drop in-flight messages whose IDs are below this value.
@@ -162,14 +162,14 @@ impl Faults {
     /// Returns how many times a fault has selected a message. Unlike `counts`, this includes the messages that were
     /// then spared.
     pub fn affected_count(&self) -> u64 {
-        self.affected_count
+        self.selected_count
     }
 
     /// Assigns the next selection index to a message that a fault has just selected. Returns whether that message is
     /// spared.
     fn should_spare_next(&mut self) -> bool {
-        let index = self.affected_count;
-        self.affected_count += 1;
+        let index = self.selected_count;
+        self.selected_count += 1;
         !self.eligible_messages.contains(index)
     }
 

@@ -68,10 +68,10 @@ impl InFlight {
         self.0.borrow().by_number.is_empty()
     }
 
-    /// Returns the messages in flight, starting at sequence number `number`.
-    pub(crate) fn list_from(&self, number: u64) -> Vec<(u64, Message)> {
+    /// Returns the messages in flight whose sequence number is at least `min_number`.
+    pub(crate) fn list_from(&self, min_number: u64) -> Vec<(u64, Message)> {
         let messages = self.0.borrow();
-        let entries = messages.by_number.range(number..);
+        let entries = messages.by_number.range(min_number..);
         entries
             .map(|(&number, pending)| (number, pending.message.clone()))
             .collect()

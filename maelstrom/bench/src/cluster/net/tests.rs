@@ -114,7 +114,7 @@ fn partition_is_checked_when_a_message_is_dequeued() {
 }
 
 #[test]
-fn services_count_as_servers_and_clients_are_counted_separately() {
+fn service_messages_count_as_server_traffic_but_client_messages_do_not() {
     let (mut net, [n0, _, service, client]) = net();
     net.send(ms(0), n0, service, "{}".into());
     net.send(ms(0), client, n0, "{}".into());

@@ -312,8 +312,14 @@ fn describe_partition(blocked: &BTreeMap<String, BTreeSet<String>>) -> String {
     let groups = groups.map(|(senders, receivers)| (senders, sorted_names(receivers)));
     let groups: Vec<_> = groups.collect();
     let text = match &groups[..] {
-        [(a, b), (c, d)] if **a == *d && *b == **c => {
-            let (smaller, larger) = if b.len() <= d.len() { (b, d) } else { (d, b) };
+        [(senders_a, group_a), (senders_b, group_b)]
+            if **senders_a == *group_b && *group_a == **senders_b =>
+        {
+            let (smaller, larger) = if group_a.len() <= group_b.len() {
+                (group_a, group_b)
+            } else {
+                (group_b, group_a)
+            };
             format!("{} | {}", smaller.join(", "), larger.join(", "))
         }
         groups => {

@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn crash_operations_are_not_unanswered_requests() {
+    fn crash_operations_do_not_count_as_requests() {
         let crash = "0 invoke crash nil\n0 info crash nil\n";
         let poll = "0 invoke poll [[:poll]]\n0 ok poll [[:poll {}]]\n";
         assert_eq!(problems(&[crash, crash, poll].concat(), &Kafka), "");

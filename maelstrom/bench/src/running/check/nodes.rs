@@ -63,7 +63,7 @@ mod tests {
     use crate::workload::Echo;
 
     #[test]
-    fn first_mention_of_a_client_names_its_node() {
+    fn node_is_added_to_the_first_mention_of_a_client() {
         let nodes = ["n0", "n1"].map(str::to_owned).to_vec();
         let settings = Settings::new(&Echo, nodes);
         for (text, expected) in [

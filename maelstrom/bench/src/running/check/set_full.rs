@@ -8,10 +8,10 @@ use crate::workload::Settings;
 
 /// Checks that every added element appears in later reads.
 ///
-/// `add` is the name of the operation that adds an element, such as `"broadcast"`. `settings` determines which node
-/// each client uses, so that the explanation of a failure can name the nodes.
-pub fn check_on(history: &History, add: &str, settings: &Settings) -> SetAnalysis {
-    check_with_nodes(history, add, &|process| match process {
+/// `add_op_name` is the name of the operation that adds an element, such as `"broadcast"`. `settings` determines
+/// which node each client uses, so that the explanation of a failure can name the nodes.
+pub fn check_on(history: &History, add_op_name: &str, settings: &Settings) -> SetAnalysis {
+    check_with_nodes(history, add_op_name, &|process| match process {
         Process::Client(process) => settings.node_of(process).map(str::to_owned),
         Process::Nemesis => None,
     })

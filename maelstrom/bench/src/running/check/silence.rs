@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_must_last_half_the_run_without_final_phase() {
+    fn silence_must_last_half_the_run_if_there_is_no_final_phase() {
         let timeouts = "0 invoke add 3\n0 info add 3 :error :net-timeout\n\
                     2 invoke add 4\n2 info add 4 :error :net-timeout\n\
                     4 invoke add 5\n4 info add 5 :error :net-timeout\n";

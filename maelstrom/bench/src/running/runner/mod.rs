@@ -184,7 +184,7 @@ impl<'a> Run<'a> {
         {
             in_flight.get_or_insert_default();
         }
-        let controlled_messages = plan.steering.as_ref().and(in_flight.clone());
+        let in_flight_for_commands = plan.steering.as_ref().and(in_flight.clone());
         if let Some(in_flight) = in_flight {
             net = net.reordering(in_flight);
         }
@@ -240,7 +240,7 @@ impl<'a> Run<'a> {
             traffic_counts: TrafficCounts::new(node_count),
             is_down: vec![false; node_count],
             steering_state: SteeringState::default(),
-            message_control: controlled_messages.map(MessageControl::new),
+            message_control: in_flight_for_commands.map(MessageControl::new),
             attack: None,
             attack_count: 0,
             probe_write_count: 0,

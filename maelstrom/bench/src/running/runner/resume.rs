@@ -25,9 +25,9 @@ use crate::trace::MessageEvent;
 #[derive(Debug)]
 pub struct RecordedPrefix {
     /// The end of the prefix, relative to the start of the history.
-    at: Duration,
+    end: Duration,
     /// The contents of the message log.
-    messages: String,
+    message_log: String,
     operations: Vec<Operation>,
 }
 
@@ -39,7 +39,7 @@ impl RecordedPrefix {
     /// Returns an error if the run has no message log or ended before `at`.
     pub fn read(run: &RunDirectory, at: Duration) -> Result<RecordedPrefix> {
         let path = run.file(MESSAGES_FILE);
-        let messages = std::fs::read_to_string(&path).with_context(|| {
+        let message_log = std::fs::read_to_string(&path).with_context(|| {
             format!(
                 "{}: only a run with a message log can be replayed",
                 path.display()
@@ -56,8 +56,8 @@ impl RecordedPrefix {
             );
         }
         Ok(RecordedPrefix {
-            at,
-            messages,
+            end: at,
+            message_log,
             operations: history.iter().filter(|op| op.time <= at).cloned().collect(),
         })
     }
@@ -78,7 +78,7 @@ impl Replies {
     /// element order is irrelevant. Their elements are sorted, so that the order does not affect the comparison.
     fn insert(
         replies: &mut BTreeMap<ReplyKey, Json>,
-        set_fields: &[&str],
+        unordered_fields: &[&str],
         node: usize,
         dest: &str,
         body: &str,
@@ -91,7 +91,7 @@ impl Replies {
         {
             // The reply's own `msg_id` is irrelevant to the comparison.
             fields.remove("msg_id");
-            for field in set_fields {
+            for field in unordered_fields {
                 if let Some(Json::Array(elements)) = fields.get_mut(*field) {
                     elements.sort_by_cached_key(Json::to_string);
                 }
@@ -139,9 +139,9 @@ impl Run<'_> {
         let mut faults = faults.peekable();
         let mut replies = Replies::default();
         let mut in_flight: BTreeMap<u64, Message> = BTreeMap::new();
-        // The time at which the prefix ends. It is unknown until the message log shows when the history began.
+        // The end of the prefix on the host's clock. It is unknown until the message log shows when the history began.
         let mut end = Duration::MAX;
-        for line in prefix.messages.lines() {
+        for line in prefix.message_log.lines() {
             // If the recorded run was killed, its last line may be truncated.
             let Ok(Some(event)) = MessageEvent::parse(line) else {
                 continue;
@@ -164,7 +164,7 @@ impl Run<'_> {
                 MessageEvent::HistoryBegan(_) => {
                     self.origin = at;
                     self.net.begin_history(at);
-                    end = at + prefix.at;
+                    end = at + prefix.end;
                 }
                 MessageEvent::Sent {
                     id,
@@ -174,13 +174,16 @@ impl Run<'_> {
                     body,
                     ..
                 } => {
-                    let endpoints = [self.recorded_endpoint(&src), self.recorded_endpoint(&dest)];
+                    let endpoints = [
+                        self.find_or_register_endpoint(&src),
+                        self.find_or_register_endpoint(&dest),
+                    ];
                     let [src, receiver] = endpoints;
                     if self.net.role(src) == Role::Node {
-                        let set_fields = self.plan.workload.sets();
+                        let unordered_fields = self.plan.workload.sets();
                         Replies::insert(
                             &mut replies.recorded,
-                            set_fields,
+                            unordered_fields,
                             src.index(),
                             &dest,
                             body,
@@ -203,7 +206,7 @@ impl Run<'_> {
                 }
             }
         }
-        let end = self.origin + prefix.at;
+        let end = self.origin + prefix.end;
         for fault in faults {
             self.replay_until(self.origin + fault.time, &mut replies)?;
             self.replay_fault(fault)?;
@@ -248,10 +251,10 @@ impl Run<'_> {
             match self.host.wait(Some(until))? {
                 Event::Line { node, line } => {
                     if let Ok(parsed) = parse_line(&line) {
-                        let set_fields = self.plan.workload.sets();
+                        let unordered_fields = self.plan.workload.sets();
                         Replies::insert(
                             &mut replies.replayed,
-                            set_fields,
+                            unordered_fields,
                             node,
                             &parsed.dest,
                             parsed.body,
@@ -283,7 +286,7 @@ impl Run<'_> {
     }
 
     /// Returns the endpoint called `name`. If there is no such endpoint, registers a new client with that name.
-    fn recorded_endpoint(&mut self, name: &str) -> EndpointId {
+    fn find_or_register_endpoint(&mut self, name: &str) -> EndpointId {
         match self.net.resolve(name) {
             Ok(endpoint) => endpoint,
             Err(SendError::Gone(_) | SendError::Unknown(_)) => {
@@ -338,7 +341,7 @@ impl Run<'_> {
                 self.threads.replace_process((id % thread_count) as usize);
             }
             self.record_entry(Operation {
-                time: prefix.at,
+                time: prefix.end,
                 value: invocation.value,
                 extra: invocation.extra,
                 ..history_entry(process, Kind::Info, invocation.f)
@@ -388,12 +391,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn set_fields_are_compared_without_order() {
-        let differences = |set_fields: &[&str], recorded: &str, replayed: &str| {
+    fn element_order_is_ignored_only_in_unordered_fields() {
+        let differences = |unordered_fields: &[&str], recorded: &str, replayed: &str| {
             let mut replies = Replies::default();
             let body = |elements| format!(r#"{{"messages":{elements},"in_reply_to":1}}"#);
-            Replies::insert(&mut replies.recorded, set_fields, 0, "c1", &body(recorded));
-            Replies::insert(&mut replies.replayed, set_fields, 0, "c1", &body(replayed));
+            Replies::insert(
+                &mut replies.recorded,
+                unordered_fields,
+                0,
+                "c1",
+                &body(recorded),
+            );
+            Replies::insert(
+                &mut replies.replayed,
+                unordered_fields,
+                0,
+                "c1",
+                &body(replayed),
+            );
             replies.differences(&["n0".to_owned()]).len()
         };
         assert_eq!(differences(&["messages"], "[1,2,10]", "[10,2,1]"), 0);

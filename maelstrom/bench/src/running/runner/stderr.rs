@@ -27,7 +27,7 @@ pub(super) struct StderrRecorder {
     /// the start of the history. Each line is paired with the ID of the next network message, so that lines and
     /// messages can be ordered.
     early_lines: Vec<(StderrLine, u64)>,
-    early_quota: Quota,
+    early_lines_quota: Quota,
 }
 
 impl Default for StderrRecorder {
@@ -40,7 +40,7 @@ impl Default for StderrRecorder {
             log: Log::default(),
             log_quota: Quota::LOG,
             early_lines: Vec::new(),
-            early_quota: Quota::STATES,
+            early_lines_quota: Quota::STATES,
         }
     }
 }
@@ -58,12 +58,12 @@ impl Run<'_> {
             .map(|line| (line, next_message_id));
         let StderrRecorder {
             early_lines,
-            early_quota,
+            early_lines_quota,
             ..
         } = &mut self.stderr;
         if !is_origin_known {
             return early_lines
-                .extend(lines.filter(|(line, _)| early_quota.try_charge(line.text.len())));
+                .extend(lines.filter(|(line, _)| early_lines_quota.try_charge(line.text.len())));
         }
         for (line, next_message_id) in std::mem::take(early_lines).into_iter().chain(lines) {
             match StateUpdate::parse_log_line(&line.text) {

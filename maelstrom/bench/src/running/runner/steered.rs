@@ -28,7 +28,7 @@ const MIN_SLOW_MOTION_LATENCY: Duration = Duration::from_millis(1);
 
 /// A *manual request* comes from a command, not from the workload's generator. If the request is not one of the
 /// workload's operations, the history records it under this function name (`:f`).
-const MANUAL_REQUEST_F: &str = "request";
+const MANUAL_REQUEST_FUNCTION: &str = "request";
 
 /// The settings that steering commands can change during a run.
 pub(super) struct SteeringState {
@@ -203,7 +203,7 @@ impl Run<'_> {
 
     /// Returns the reason why a command cannot be executed now, if there is one.
     fn refusal_reason(&self, command: &Command) -> Option<String> {
-        let (node, needs_process) = match command {
+        let (node, must_be_running) = match command {
             Command::Request { node, .. }
             | Command::Kill { node }
             | Command::Pause { node }
@@ -217,7 +217,7 @@ impl Run<'_> {
             }
             _ => return None,
         };
-        match (self.is_down[self.node_index(node)], needs_process) {
+        match (self.is_down[self.node_index(node)], must_be_running) {
             (true, true) => Some(format!("{node} is not running")),
             (false, false) => Some(format!("{node} is running")),
             _ => None,
@@ -229,9 +229,11 @@ impl Run<'_> {
         match command {
             Command::Traffic { rate } => self.set_traffic_rate(*rate),
             Command::Pace { pace } => self.set_pace(*pace),
-            Command::Hold { message } => self.control_message(message, MessageAction::Hold),
-            Command::Drop { message } => self.control_message(message, MessageAction::Drop),
-            Command::Deliver { message } => self.control_message(message, MessageAction::Deliver),
+            Command::Hold { message } => self.apply_message_action(message, MessageAction::Hold),
+            Command::Drop { message } => self.apply_message_action(message, MessageAction::Drop),
+            Command::Deliver { message } => {
+                self.apply_message_action(message, MessageAction::Deliver);
+            }
             Command::Stop => {
                 self.steering_state.is_stopped = true;
                 self.set_pace(1.0);
@@ -259,7 +261,7 @@ impl Run<'_> {
         }
     }
 
-    fn control_message(&mut self, message: &MessageName, action: MessageAction) {
+    fn apply_message_action(&mut self, message: &MessageName, action: MessageAction) {
         let MessageName::OnLink { from, to, nth } = message else {
             unreachable!("`make_replayable` has replaced message IDs with link positions");
         };
@@ -351,7 +353,7 @@ impl Run<'_> {
     fn record_manual_request(&mut self, node: usize, key: &'static str, body: &Json) {
         let node = self.plan.settings.nodes[node].as_str();
         let value = Value::map([("node", node.into()), (key, Value::from_json(body))]);
-        self.record_nemesis_entry(MANUAL_REQUEST_F, value);
+        self.record_nemesis_entry(MANUAL_REQUEST_FUNCTION, value);
     }
 
     /// Returns whether an interactive user controls the cluster. Such a user can restart a node that exits.

@@ -49,7 +49,7 @@ impl<F: FnMut(usize, &Json) -> Vec<String>> Host for ScriptedHost<F> {
         if let Some(event) = self.events.pop_front() {
             return Ok(event);
         }
-        self.now = self.now.max(until.expect("the runner never waits without a deadline"));
+        self.now = self.now.max(until.expect("the runner sets a deadline"));
         Ok(Event::TimeReached)
     }
 
@@ -120,7 +120,7 @@ fn is_init(message: &Json) -> bool {
 
 /// Runs one node, expects the run to abort, and returns the error message. `script` returns the node's output lines for
 /// each message, starting with `init`.
-fn init_failure(output: RecentOutput, script: impl Fn(&Json) -> Vec<String>) -> String {
+fn init_error_message(output: RecentOutput, script: impl Fn(&Json) -> Vec<String>) -> String {
     let outcome = run_scripted(Arc::new(Echo), 1, output, |_, message| script(message));
     format!("{:#}", outcome.failure.expect("the run aborts"))
 }
@@ -160,7 +160,7 @@ fn count_entries(outcome: &Outcome, kind: Kind) -> usize {
 fn invalid_init_reply_is_explained() {
     let no_output = RecentOutput::default;
     let failure_with = |overrides: Json| {
-        init_failure(no_output(), move |message| {
+        init_error_message(no_output(), move |message| {
             vec![reply_to(message, overrides.clone()).to_string()]
         })
     };
@@ -176,7 +176,7 @@ fn invalid_init_reply_is_explained() {
         missing_id_error.contains("without in_reply_to"),
         "{missing_id_error}"
     );
-    let wrong_dest_error = init_failure(no_output(), |message| {
+    let wrong_dest_error = init_error_message(no_output(), |message| {
         if !is_init(message) {
             // The reply below is addressed to `n0`, so the node receives its own reply. Ignore that message.
             return Vec::new();
@@ -189,7 +189,7 @@ fn invalid_init_reply_is_explained() {
         wrong_dest_error.contains("a message to n0, while c0 waits for the answer to init"),
         "{wrong_dest_error}"
     );
-    let null_id_error = init_failure(no_output(), |message| {
+    let null_id_error = init_error_message(no_output(), |message| {
         let mut reply = reply_to(message, json!({}));
         reply["id"] = Json::Null;
         vec![reply.to_string()]
@@ -207,20 +207,20 @@ fn init_timeout_error_describes_node_output() {
         stderr: vec!["ready".to_owned()],
         ..RecentOutput::default()
     };
-    let failure = init_failure(output, |_| Vec::new());
+    let failure = init_error_message(output, |_| Vec::new());
     for part in [
         "n0 wrote 11 bytes without a line break: does it flush",
         "Its last lines on stderr:\n  ready",
     ] {
         assert!(failure.contains(part), "{failure}");
     }
-    let failure = init_failure(RecentOutput::default(), |_| Vec::new());
+    let failure = init_error_message(RecentOutput::default(), |_| Vec::new());
     assert!(failure.contains("n0 wrote nothing to stdout"), "{failure}");
 }
 
 #[test]
-fn error_for_exited_node_includes_last_received_message() {
-    let failure = init_failure(RecentOutput::default(), |_| {
+fn node_exit_is_reported_with_the_last_message_that_the_node_received() {
+    let failure = init_error_message(RecentOutput::default(), |_| {
         vec!["EXIT It ended.".to_owned()]
     });
     assert!(

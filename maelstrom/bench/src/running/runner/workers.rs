@@ -219,7 +219,7 @@ impl Run<'_> {
     fn complete_operation(&mut self, worker_index: usize, completion: Completion) -> Result<()> {
         let worker = &mut self.workers[worker_index];
         let invocation = worker.invocation.take().expect("an operation ends once");
-        let (node, client) = (
+        let (node, client_endpoint) = (
             worker.node,
             worker
                 .connection
@@ -249,9 +249,9 @@ impl Run<'_> {
             Some(_) => {}
         }
         self.record_entry(operation);
-        if let Some(client) = client {
+        if let Some(endpoint) = client_endpoint {
             self.audit
-                .record_completion(node, &self.history, self.net.causal_past(client));
+                .record_completion(node, &self.history, self.net.causal_past(endpoint));
         }
         match self.workers[worker_index].probe.take() {
             Some(probe) => self.end_probe_operation(worker_index, probe),

@@ -24,7 +24,7 @@ impl RunDirectory {
             self.link(&root.join("latest")),
             self.link(&workload_directory.join("latest")),
             // Leave `current` unchanged, but warn if it is a real directory instead of a link.
-            ensure_not_copied_link(&root.join("current")),
+            ensure_not_real_directory(&root.join("current")),
         ])
     }
 
@@ -35,11 +35,11 @@ impl RunDirectory {
         let Ok(relative_path) = self.path.strip_prefix(root) else {
             return Vec::new();
         };
-        let link_workload = || {
+        let link_workload_latest = || {
             let directory = root.join(workload);
             fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
             let link = directory.join("latest");
-            ensure_not_copied_link(&link)?;
+            ensure_not_real_directory(&link)?;
             replace_atomically(&link, |temp_path| {
                 files::link(&Path::new("..").join(relative_path), temp_path)
             })
@@ -47,13 +47,13 @@ impl RunDirectory {
         warnings_for_failed_writes([
             self.link(&root.join("latest")),
             self.link(&root.join("current")),
-            link_workload(),
+            link_workload_latest(),
         ])
     }
 
     /// Atomically makes `link` a symbolic link to this run. The link's target is a relative path.
     pub(super) fn link(&self, link: &Path) -> Result<()> {
-        ensure_not_copied_link(link)?;
+        ensure_not_real_directory(link)?;
         let parent = link.parent().unwrap_or(Path::new(""));
         let target = self.path.strip_prefix(parent).unwrap_or(&self.path);
         replace_atomically(link, |temp_path| files::link(target, temp_path))
@@ -84,7 +84,7 @@ pub fn is_copied_link(path: &Path) -> bool {
     is_link_name && fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir())
 }
 
-fn ensure_not_copied_link(link: &Path) -> Result<()> {
+fn ensure_not_real_directory(link: &Path) -> Result<()> {
     if is_copied_link(link) {
         bail!(
             "{} is a directory, not a link, and keeps the results of an older run: delete it",

@@ -150,7 +150,7 @@ impl RunDirectory {
         // Eddy keeps the record file locked during a run. A Maelstrom run has no such file, so check for recent writes
         // to Maelstrom's log instead.
         let is_running = match File::open(self.file(RECORD_FILE)) {
-            Ok(record) => files::is_locked(&record),
+            Ok(record_file) => files::is_locked(&record_file),
             Err(_) => {
                 !exists(EDDY_LOG_FILE) && upstream::is_being_written(&self.file(MAELSTROM_LOG_FILE))
             }

@@ -15,7 +15,7 @@ use eddy_judge::notation::history;
 
 const ECHO_HISTORY: &str = "0 invoke echo 1\n0 ok echo {:echo 1}\n1 invoke echo 2";
 const NO_WARNINGS: [&str; 0] = [];
-const REASON_FOR_NO_CHECK: &str = "nobody waited";
+const REASON_CHECK_WAS_SKIPPED: &str = "nobody waited";
 
 fn echo_record() -> RunRecord {
     let settings = Settings::new(&Echo, vec!["n0".to_owned()]);
@@ -78,7 +78,7 @@ fn finishing_a_stream_fails_if_the_disk_is_full() {
 }
 
 #[test]
-fn state_reflects_lock_and_stored_files() {
+fn run_state_is_derived_from_the_lock_and_the_stored_files() {
     let (_temp_dir, mut run) = temp_run_directory();
     assert_eq!(
         run.state(),
@@ -121,12 +121,13 @@ fn expected_record(run: &RunDirectory) -> RunRecord {
 #[test]
 fn unchecked_run_stores_unknown_verdict_with_reason() {
     let (_temp_dir, run) = temp_run_directory();
+    let is_interrupted = true;
     let json = run
-        .write_unchecked(&echo_record(), true, REASON_FOR_NO_CHECK)
+        .write_unchecked(&echo_record(), is_interrupted, REASON_CHECK_WAS_SKIPPED)
         .unwrap();
     assert_eq!(json["verdict"], "unknown");
     assert_eq!(json["interrupted"], true);
-    assert_eq!(json["explanation"]["text"], REASON_FOR_NO_CHECK);
+    assert_eq!(json["explanation"]["text"], REASON_CHECK_WAS_SKIPPED);
     let edn = fs::read_to_string(run.file("results.edn")).unwrap();
     assert!(edn.ends_with(" :valid? :unknown}\n"), "{edn}");
 }
@@ -153,14 +154,14 @@ fn history_counts_as_truncated_if_run_did_not_complete() {
         "the run died after it wrote its whole history"
     );
     for is_interrupted in [true, false] {
-        run.write_unchecked(&echo_record(), is_interrupted, REASON_FOR_NO_CHECK)
+        run.write_unchecked(&echo_record(), is_interrupted, REASON_CHECK_WAS_SKIPPED)
             .unwrap();
         assert_eq!(run.is_history_truncated(), is_interrupted);
     }
 }
 
 #[test]
-fn links_point_to_the_newest_run() {
+fn current_and_latest_symlinks_point_to_the_run() {
     let (temp_dir, run) = temp_run_directory();
     let store = temp_dir.path().join("store");
     let target = run.path().canonicalize().unwrap();
@@ -343,7 +344,7 @@ fn history_above_20_mb_is_not_copied_as_json() {
 }
 
 #[test]
-fn history_is_truncated_if_disk_was_full() {
+fn history_counts_as_truncated_if_disk_was_full() {
     let (_temp_dir, mut run) = temp_run_directory();
     run.begin(&echo_record()).unwrap();
     run.write_history(&history(ECHO_HISTORY));
@@ -355,7 +356,7 @@ fn history_is_truncated_if_disk_was_full() {
 }
 
 #[test]
-fn maelstrom_history_is_truncated_if_a_node_crashed() {
+fn maelstrom_history_counts_as_truncated_if_a_node_crashed() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     let crash = "jepsen.core: Test crashed!\nNode n0 crashed with exit status 1.\n";
@@ -368,7 +369,7 @@ fn maelstrom_history_is_truncated_if_a_node_crashed() {
 }
 
 #[test]
-fn maelstrom_run_with_recent_log_is_running() {
+fn maelstrom_run_counts_as_running_only_if_its_log_changed_recently() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     fs::write(run.file("jepsen.log"), MAELSTROM_LOG_START).unwrap();

@@ -129,10 +129,10 @@ pub(super) fn warnings(log: &Path) -> Vec<Warning> {
     let lines = File::open(log)
         .into_iter()
         .flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
-    ignored_node_warnings(lines.map(|line| String::from_utf8_lossy(&line).into_owned()))
+    warnings_from_lines(lines.map(|line| String::from_utf8_lossy(&line).into_owned()))
 }
 
-fn ignored_node_warnings(lines: impl Iterator<Item = String>) -> Vec<Warning> {
+fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
     let mut warnings: Vec<Warning> = Vec::new();
     let mut previous_line = String::new();
     for line in lines {
@@ -271,7 +271,7 @@ mod tests {
         let error = "2026-01-01 10:00:00,000{GMT}\tWARN\t[n1 stdout] maelstrom.process: Error!\n\
                      java.lang.AssertionError: Assert failed: Invalid dest for message {:src \"n1\", :dest \"c9\"}\n";
         let log = format!("INFO\t[n0 stderr] maelstrom.process: Error!\nfine\n{error}{error}");
-        let warnings = ignored_node_warnings(log.lines().map(str::to_owned));
+        let warnings = warnings_from_lines(log.lines().map(str::to_owned));
         let [warning] = &warnings[..] else {
             panic!("{warnings:?}");
         };

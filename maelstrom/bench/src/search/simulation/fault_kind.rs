@@ -13,7 +13,7 @@ use crate::seed::ChaCha8Rng;
 
 /// The upper limit on the mean duration of a *brief* fault, in milliseconds. Such a fault is so short that it can end
 /// while a message is still in flight.
-const BRIEF_MS_MAX: u64 = 50;
+const MAX_BRIEF_FAULT_MS: u64 = 50;
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -114,7 +114,7 @@ impl FaultKind {
         // `Timing::Every` takes the mean length of a healthy period and the mean length of a faulty period.
         let timing = match rng.random_range(0..3) {
             0 => Timing::Every(interval, interval),
-            1 => Timing::Every(interval, ms(rng.random_range(1..=BRIEF_MS_MAX))),
+            1 => Timing::Every(interval, ms(rng.random_range(1..=MAX_BRIEF_FAULT_MS))),
             _ => {
                 let start_ms = rng.random_range(0..=end_ms / 2);
                 let stop_ms = start_ms + rng.random_range(1..=end_ms / 2);
@@ -141,9 +141,9 @@ pub(super) struct ScheduledFault {
 impl ScheduledFault {
     pub(super) fn schedule(&self) -> Schedule {
         // Round to whole percentages and milliseconds, so that the printed values are exact.
-        let probability =
+        let scaled_probability =
             |max_percent: f64| (1.0 + self.severity * (max_percent - 1.0)).round() / 100.0;
-        let millis = |max_ms: f64| (10.0 + self.severity * (max_ms - 10.0)).round();
+        let scaled_ms = |max_ms: f64| (10.0 + self.severity * (max_ms - 10.0)).round();
         let target = if self.severity < 0.5 {
             Target::One
         } else {
@@ -152,15 +152,15 @@ impl ScheduledFault {
         let fault: Box<dyn Fault> = match self.kind {
             FaultKind::Partition => Box::new(Partition::any()),
             FaultKind::OneWay => Box::new(Partition::one_way()),
-            FaultKind::Loss => Box::new(Loss::of(probability(20.0))),
-            FaultKind::Duplication => Box::new(Duplication::of(probability(30.0))),
+            FaultKind::Loss => Box::new(Loss::of(scaled_probability(20.0))),
+            FaultKind::Duplication => Box::new(Duplication::of(scaled_probability(30.0))),
             FaultKind::Delays => {
-                let delay_max = ms(millis(1000.0) as u64);
-                Box::new(Delays::of(probability(30.0), delay_max))
+                let max_delay = ms(scaled_ms(1000.0) as u64);
+                Box::new(Delays::of(scaled_probability(30.0), max_delay))
             }
             FaultKind::Kill => Box::new(Kill::of(target)),
             FaultKind::Pause => Box::new(Pause::of(target)),
-            FaultKind::ClockSkew => Box::new(ClockSkew::up_to_ms(millis(5000.0) as i64)),
+            FaultKind::ClockSkew => Box::new(ClockSkew::up_to_ms(scaled_ms(5000.0) as i64)),
         };
         Schedule::new(fault, self.timing)
     }

@@ -438,7 +438,7 @@ impl<L> Builder<L> {
     /// Returns the plan for the runner, and a function to call afterward. That function takes the run's outcome and the
     /// elapsed virtual time, and returns the checked run.
     fn into_plan(mut self, mut load: Load) -> (Plan, impl FnOnce(Outcome, Duration) -> Run) {
-        let script = self
+        let client_script = self
             .client_script
             .take()
             .or_else(|| load.build_script(self.node_count));
@@ -449,7 +449,7 @@ impl<L> Builder<L> {
         }
         let settings = self.settings(&load);
         let mut plan = Plan {
-            generator: script.map(|script| script.into_generator(settings.rate)),
+            generator: client_script.map(|script| script.into_generator(settings.rate)),
             final_operation: load.final_operation,
             fault_free_tail: load.fault_free_tail,
             latency: self.latency,

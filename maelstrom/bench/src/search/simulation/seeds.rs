@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn failure_report_has_seed_message_and_replay_command() {
+    fn failure_report_gives_the_seed_then_the_message_then_the_replay_command() {
         let expected = ["seed 7: echo, 3 nodes", "too slow", "replay: …"];
         assert_eq!(describe("too slow"), expected);
         assert_eq!(describe("seed 7: echo, 3 nodes\ntoo slow"), expected);

@@ -69,9 +69,13 @@ impl Shard {
         self.contains(stable_hash(scenario.as_bytes()) % self.count + seed % self.count)
     }
 
-    /// Returns the seeds in `0..count` that belong to this shard.
-    pub(super) fn seeds(self, scenario: &str, count: u64) -> impl DoubleEndedIterator<Item = u64> {
-        (0..count).filter(move |seed| self.has_seed(scenario, *seed))
+    /// Returns the seeds in `0..seed_count` that belong to this shard.
+    pub(super) fn seeds(
+        self,
+        scenario: &str,
+        seed_count: u64,
+    ) -> impl DoubleEndedIterator<Item = u64> {
+        (0..seed_count).filter(move |seed| self.has_seed(scenario, *seed))
     }
 }
 

@@ -7,7 +7,7 @@ use tokio::sync::oneshot;
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(150);
 const TICK_INTERVAL: Duration = Duration::from_millis(10);
-const BATCH_MAX: usize = 50;
+const MAX_ENTRIES_PER_APPEND: usize = 50;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
@@ -258,7 +258,11 @@ impl State {
             let index = (*next).min(self.log.len());
             let append = Append {
                 previous: (self.term_at(index), index),
-                entries: self.log[index..].iter().take(BATCH_MAX).cloned().collect(),
+                entries: self.log[index..]
+                    .iter()
+                    .take(MAX_ENTRIES_PER_APPEND)
+                    .cloned()
+                    .collect(),
                 commit: self.commit_index,
             };
             self.send(peer, Message::Append(append), cx);

@@ -64,7 +64,7 @@ struct Broker {
     /// The offsets of the log entries that this node has committed.
     committed_offsets: RefCell<BTreeSet<usize>>,
     /// Whether n2 has asked to join. Only the leader sets this flag.
-    has_n2_joined: Cell<bool>,
+    has_n2_asked_to_join: Cell<bool>,
     /// Whether n2 has every entry that might have been committed. If so, n2 can take over as leader. All nodes share
     /// this flag, as if it were kept in a linearizable store.
     is_n2_in_sync: Rc<Cell<bool>>,
@@ -83,7 +83,7 @@ impl Broker {
             };
         }
         self.journal.borrow_mut().insert(offset, msg.clone());
-        let alone = !self.has_n2_joined.get();
+        let alone = !self.has_n2_asked_to_join.get();
         let entry = Request::Entry { offset, msg, alone };
         cx.send(&nodes[1], &entry);
         if !alone {
@@ -128,7 +128,7 @@ impl Node for Broker {
             Request::Poll {} => Reply::PollOk { msgs: self.poll() },
             Request::CommitOffsets {} => Reply::CommitOffsetsOk {},
             Request::Join {} => {
-                self.has_n2_joined.set(true);
+                self.has_n2_asked_to_join.set(true);
                 let journal = self.journal.borrow().clone();
                 Reply::JoinOk { journal }
             }
@@ -154,13 +154,13 @@ impl Node for Broker {
     }
 }
 
-pub fn run(simulation: Simulation, is_broken: bool) {
+pub fn run(simulation: Simulation, has_bug: bool) {
     let is_n2_in_sync = Rc::default();
     let make_node = move |_: &Context| Broker {
-        commits_whole_log: is_broken,
+        commits_whole_log: has_bug,
         journal: RefCell::default(),
         committed_offsets: RefCell::default(),
-        has_n2_joined: Cell::default(),
+        has_n2_asked_to_join: Cell::default(),
         is_n2_in_sync: Rc::clone(&is_n2_in_sync),
     };
     let load = Load::of(workload::Kafka)

@@ -123,15 +123,15 @@ impl Node for Paxos {
     }
 }
 
-/// Runs two competing writes, and asserts that at most one succeeds. `is_broken` selects the buggy version.
-pub fn run(simulation: Simulation, is_broken: bool) {
+/// Runs two competing writes, and asserts that at most one succeeds. `is_buggy` selects the buggy version.
+pub fn run(simulation: Simulation, is_buggy: bool) {
     let disks: [Rc<RefCell<Acceptor>>; 3] = Default::default();
     let make_node = move |cx: &Context| {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let disk = disks[node_index.expect("the node is in the cluster")].clone();
         let acceptor = RefCell::new(*disk.borrow());
         Paxos {
-            forgets_promises: is_broken,
+            forgets_promises: is_buggy,
             acceptor,
             disk,
         }

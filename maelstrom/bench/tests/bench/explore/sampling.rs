@@ -32,7 +32,7 @@ fn mean_runs_to_failure(failure_count: u64, run_count: u64) -> String {
     }
 }
 
-fn run_fails(run: RunFn, simulation: Simulation) -> bool {
+fn buggy_version_fails(run: RunFn, simulation: Simulation) -> bool {
     catch_unwind(AssertUnwindSafe(|| run(simulation, true))).is_err()
 }
 
@@ -50,7 +50,10 @@ fn measure_with_random_latencies(
             0 => simulation,
             _ => simulation.nemesis(Kill::one().every_for(ms(300), ms(5))),
         };
-        failure_count.fetch_add(u64::from(run_fails(run, simulation)), Ordering::Relaxed);
+        failure_count.fetch_add(
+            u64::from(buggy_version_fails(run, simulation)),
+            Ordering::Relaxed,
+        );
     });
     mean_runs_to_failure(failure_count.into_inner(), totals.runs)
 }
@@ -60,7 +63,7 @@ fn measure_with_sampled_schedules(run: RunFn, crashes: usize, sampling: Sampling
     let scope = Scope::new().crashes(crashes);
     let search_result = sample(&scope, sampling, RUNS_MAX, |schedule| {
         failure_count.fetch_add(
-            u64::from(run_fails(run, schedule.simulation())),
+            u64::from(buggy_version_fails(run, schedule.simulation())),
             Ordering::Relaxed,
         );
     });

@@ -200,7 +200,7 @@ impl Problem {
             .collect();
         let useful_classes = self.useful_classes(config, &candidates, needed_states.clone());
         let mut result = PathSearchResult::default();
-        let reached_paths = self.explore_paths(
+        let found_paths = self.explore_paths(
             config,
             &useful_classes,
             reuse_limit,
@@ -208,7 +208,7 @@ impl Problem {
             &mut result,
         )?;
         let moves = &mut result.moves;
-        for path in reached_paths
+        for path in found_paths
             .into_iter()
             .skip(1)
             .filter(|path| needed_states.contains(&path.state))
@@ -257,14 +257,14 @@ impl Problem {
             state: config.state,
             ..UnansweredPath::default()
         };
-        let mut reached_paths = vec![start];
+        let mut found_paths = vec![start];
         let (mut path_index, mut comparisons) = (0, 0);
-        while path_index < reached_paths.len() {
+        while path_index < found_paths.len() {
             if comparisons / COMPARISONS_PER_CONFIGURATION > max_effort {
                 return None;
             }
             for &(class, available) in classes {
-                let path = &reached_paths[path_index];
+                let path = &found_paths[path_index];
                 let op = self.optional[class as usize].op;
                 // A write is legal in any state, so any calls before it would be wasted. Use a
                 // write only at the start of a path.
@@ -280,8 +280,8 @@ impl Problem {
                 if let Some((counter, _)) = counter {
                     used.add(counter, 1);
                 }
-                comparisons += reached_paths.len();
-                if reached_paths
+                comparisons += found_paths.len();
+                if found_paths
                     .iter()
                     .any(|other| other.state == state && other.used.is_subset_of(&used))
                 {
@@ -295,12 +295,12 @@ impl Problem {
                 }
                 let mut steps = path.steps.clone();
                 steps.push(Step::Optional(class));
-                reached_paths.push(UnansweredPath { state, used, steps });
+                found_paths.push(UnansweredPath { state, used, steps });
             }
             path_index += 1;
         }
         *effort = comparisons / COMPARISONS_PER_CONFIGURATION;
-        Some(reached_paths)
+        Some(found_paths)
     }
 
     /// Applies `reuse_limit` to a call that belongs to `class` and writes `state`.
@@ -352,10 +352,10 @@ impl Problem {
         let mut useful_classes = Vec::new();
         let mut unvisited: Vec<Symbol> = target_states.iter().copied().collect();
         while !unvisited.is_empty() {
-            let setters = unvisited
+            let writing_classes = unvisited
                 .drain(..)
                 .flat_map(|state| self.classes_setting(state));
-            let mut classes: Vec<u32> = setters.copied().filter(is_useful).collect();
+            let mut classes: Vec<u32> = writing_classes.copied().filter(is_useful).collect();
             classes.sort_unstable();
             for class in classes {
                 useful_classes.push((class, self.available_count(class, config.layer)));

@@ -95,21 +95,21 @@ fn key(config: &Configuration) -> Key {
     (config.layer, config.state, config.writes.as_slice().into())
 }
 
-/// Matches each call in `other` with a separate call in `spent`, and returns the calls from `spent`
-/// that were used. Returns `None` if some call in `other` has no match.
+/// Matches each call in `needed` with a separate call in `spent`, and returns the calls from
+/// `spent` that were used. Returns `None` if some call in `needed` has no match.
 ///
-/// Equal calls match. A compare-and-set in `other` also matches a write in `spent` that sets the
+/// Equal calls match. A compare-and-set in `needed` also matches a write in `spent` that sets the
 /// same value. A write is legal in any state, so it can do anything that the compare-and-set can
 /// do. Spending the write is therefore at least as great a loss as spending the compare-and-set.
 fn covering_subset(
     problem: &Problem,
-    other: &ClassCounts,
+    needed: &ClassCounts,
     spent: &ClassCounts,
 ) -> Option<ClassCounts> {
     // This loop rejects most inputs before anything is allocated. `problem.optional` lists the
     // classes. For a class of compare-and-sets, `substitute_write` is the class of the matching
     // writes.
-    for (class, count) in other.iter() {
+    for (class, count) in needed.iter() {
         let shortfall = count.saturating_sub(spent.get(class));
         if shortfall > 0
             && spent.get(problem.optional[class as usize].substitute_write?) < shortfall
@@ -118,7 +118,7 @@ fn covering_subset(
         }
     }
     let mut subset = ClassCounts::default();
-    for (class, count) in other.iter() {
+    for (class, count) in needed.iter() {
         let shared = count.min(spent.get(class));
         subset.add(class, shared);
         if shared < count {

@@ -12,22 +12,22 @@ use super::window::Window;
 ///
 /// Only the order of events matters, so the bars are not to scale. The actual times appear next to the bars.
 pub(super) fn draw_timeline(
-    key: &KeyHistory<'_>,
+    history: &KeyHistory<'_>,
     window: &Window,
     impossible_call: usize,
 ) -> String {
-    let calls = || window.calls.iter().map(|&call| &key.calls[call]);
+    let calls = || window.calls.iter().map(|&call| &history.calls[call]);
     let endpoints = calls().flat_map(|call| [Some(call.invoked), call.returned]);
     let mut times: Vec<usize> = endpoints.flatten().collect();
     times.sort();
     let column = |time: usize| 2 * times.partition_point(|&other| other < time);
     let width = 2 * times.len();
-    let names: Vec<String> = calls().map(|call| key.describe_op(call.op)).collect();
-    let name_width = names.iter().map(|name| name.chars().count()).max();
-    let name_width = name_width.unwrap_or(0);
+    let labels: Vec<String> = calls().map(|call| history.describe_op(call.op)).collect();
+    let label_width = labels.iter().map(|label| label.chars().count()).max();
+    let label_width = label_width.unwrap_or(0);
     let mut text = String::new();
-    for (&index, name) in window.calls.iter().zip(&names) {
-        let call = &key.calls[index];
+    for (&index, label) in window.calls.iter().zip(&labels) {
+        let call = &history.calls[index];
         let start_column = column(call.invoked);
         let end_column = call.returned.map_or(width, column);
         let bar = format!(
@@ -40,10 +40,10 @@ pub(super) fn draw_timeline(
         } else {
             ""
         };
-        let timing = key.format_process_and_time(call);
+        let timing = history.format_process_and_time(call);
         writeln!(
             text,
-            "    {bar:width$} {name:name_width$}  {timing}{marker}"
+            "    {bar:width$} {label:label_width$}  {timing}{marker}"
         )
         .expect("writing to a string cannot fail");
     }

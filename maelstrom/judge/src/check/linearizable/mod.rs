@@ -121,12 +121,12 @@ pub(crate) fn check_keyed_history(history: &History, options: &Options<'_>) -> L
 /// Like `check_keyed_history`, but uses `budget` instead of `BUDGET`.
 fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) -> LinKvAnalysis {
     let keys = register::by_key(history, options);
-    let keys = keys.into_iter().map(|key| {
-        let analysis = check_key(&key, budget);
+    let keys = keys.into_iter().map(|key_history| {
+        let analysis = check_key(&key_history, budget);
         if let Some(on_key) = options.on_key {
-            on_key(key.key, analysis.verdict);
+            on_key(key_history.key, analysis.verdict);
         }
-        (key.key.clone(), analysis)
+        (key_history.key.clone(), analysis)
     });
     LinKvAnalysis {
         keys: keys.collect(),

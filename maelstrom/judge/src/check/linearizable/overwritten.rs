@@ -49,14 +49,14 @@ pub(super) fn find(calls: &[Call]) -> Option<StaleReadProof> {
         while let Some((_, setter, value)) = writes.next_if(|(returned, ..)| *returned < invoked) {
             latest.add(calls[setter].invoked, setter, value);
         }
-        let Some((overwrite_invoked, overwriter)) = latest.latest_other_than(value) else {
+        let Some((overwriter_invoked_at, overwriter)) = latest.latest_other_than(value) else {
             continue;
         };
-        let Some(last_setter) = setters.last_setter(value, calls[index].returned) else {
+        let Some(last_to_return) = setters.last_to_return(value, calls[index].returned) else {
             continue;
         };
-        if Some(overwrite_invoked) > last_setter.returned {
-            let setter = last_setter.call;
+        if Some(overwriter_invoked_at) > last_to_return.returned {
+            let setter = last_to_return.call;
             let call = index;
             return Some(StaleReadProof {
                 call,
@@ -109,11 +109,11 @@ impl Setters {
         Setters(setters)
     }
 
-    /// Among the setters of `value` that were invoked before `deadline`, finds the one that returned last. Returns
+    /// Among the setters of `value` that were invoked before `cutoff`, finds the one that returned last. Returns
     /// `None` if there is no such setter.
-    fn last_setter(&self, value: Symbol, deadline: Option<usize>) -> Option<Setter> {
+    fn last_to_return(&self, value: Symbol, cutoff: Option<usize>) -> Option<Setter> {
         let entries = self.0.get(&value)?;
-        let count = entries.partition_point(|(invoked, _)| Some(*invoked) < deadline);
+        let count = entries.partition_point(|(invoked, _)| Some(*invoked) < cutoff);
         Some(entries[count.checked_sub(1)?].1)
     }
 }

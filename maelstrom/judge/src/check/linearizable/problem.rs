@@ -204,19 +204,19 @@ fn observable_classes(
     required: &[RequiredCall],
     unanswered: Vec<(RegisterOp, usize, usize)>,
 ) -> Vec<OptionalClass> {
-    let mut last_needed_at = BTreeMap::new();
+    let mut last_expected_at = BTreeMap::new();
     for call in required {
         // Map each state to the latest return time among the calls that expect it. The calls are
         // sorted by return time, so later times overwrite earlier ones.
         if let Some(state) = call.op.required_value() {
-            last_needed_at.insert(state, call.returned);
+            last_expected_at.insert(state, call.returned);
         }
     }
     // Returns the last time at which another call can observe the unanswered call `op`, or `None`
     // if no call can observe it.
     let last_observation =
-        |last_needed_at: &BTreeMap<Symbol, usize>, op: RegisterOp, invoked: usize| {
-            let deadline = last_needed_at.get(&op.written_value()?).copied();
+        |last_expected_at: &BTreeMap<Symbol, usize>, op: RegisterOp, invoked: usize| {
+            let deadline = last_expected_at.get(&op.written_value()?).copied();
             deadline.filter(|&deadline| invoked < deadline)
         };
     // An observable compare-and-set expects a state too, which can make further calls observable.
@@ -224,13 +224,13 @@ fn observable_classes(
     loop {
         let mut is_fixed_point = true;
         for &(op, invoked, _) in &unanswered {
-            if let Some(deadline) = last_observation(&last_needed_at, op, invoked)
-                && let Some(needed_state) = op.required_value()
-                && last_needed_at
-                    .get(&needed_state)
+            if let Some(deadline) = last_observation(&last_expected_at, op, invoked)
+                && let Some(expected_state) = op.required_value()
+                && last_expected_at
+                    .get(&expected_state)
                     .is_none_or(|&last| last < deadline)
             {
-                last_needed_at.insert(needed_state, deadline);
+                last_expected_at.insert(expected_state, deadline);
                 is_fixed_point = false;
             }
         }
@@ -240,7 +240,7 @@ fn observable_classes(
     }
     let mut classes: BTreeMap<RegisterOp, OptionalClass> = BTreeMap::new();
     for (op, invoked, call) in unanswered {
-        if let Some(observable_until) = last_observation(&last_needed_at, op, invoked) {
+        if let Some(observable_until) = last_observation(&last_expected_at, op, invoked) {
             let class = classes.entry(op).or_insert_with(|| OptionalClass {
                 op,
                 members: Vec::new(),

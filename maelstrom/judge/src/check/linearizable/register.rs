@@ -38,18 +38,18 @@ pub(super) struct KeyHistory<'a> {
 /// `[key argument]` pair are ignored.
 pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<KeyHistory<'a>> {
     let mut key_indices = Interner::default();
-    let mut keys: Vec<KeyHistory<'_>> = Vec::new();
+    let mut key_histories: Vec<KeyHistory<'_>> = Vec::new();
     for (invocation, completion) in history.pairs() {
         if let Some((key, _)) = key_and_argument(&invocation.value) {
             let index = key_indices.intern(key);
-            if index == keys.len() {
-                keys.push(KeyHistory::new(history, key, options));
+            if index == key_histories.len() {
+                key_histories.push(KeyHistory::new(history, key, options));
             }
-            keys[index].add(invocation, completion);
+            key_histories[index].add(invocation, completion);
         }
     }
-    keys.sort_by_key(|key| key.key);
-    keys
+    key_histories.sort_by_key(|key_history| key_history.key);
+    key_histories
 }
 
 /// Returns the invocations of `read`, `write` and `cas` whose value is not a `[key argument]` pair.

@@ -43,11 +43,12 @@ fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
         next.expect("the search found a legal order")
     });
     let mut return_indices = order.iter().rev().map(|&call| key.calls[call].returned);
-    let mut used = vec![false; key.calls.len()];
-    order.iter().for_each(|&call| used[call] = true);
-    let unused = key.calls.iter().zip(used);
-    let unused = unused.filter(|(call, used)| call.returned.is_none() && !used);
-    let pending = unused.filter_map(|(call, _)| operation_edn(key, call.invoked));
+    let mut is_linearized = vec![false; key.calls.len()];
+    order.iter().for_each(|&call| is_linearized[call] = true);
+    let calls = key.calls.iter().zip(is_linearized);
+    let pending_calls =
+        calls.filter(|(call, is_linearized)| call.returned.is_none() && !is_linearized);
+    let pending = pending_calls.filter_map(|(call, _)| operation_edn(key, call.invoked));
     let last = return_indices.find_map(|returned| operation_edn(key, returned?));
     configuration_edn(key, state, last, pending.collect())
 }
@@ -84,7 +85,7 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
     let previous_ok = key.previous_ok(returned);
     let previous_ok = previous_ok.and_then(|op| operation_edn(key, op.index));
     let pending = key.calls.iter().filter(|other| {
-        other.invoked < returned && other.returned.is_none_or(|time| time >= returned)
+        other.invoked < returned && other.returned.is_none_or(|index| index >= returned)
     });
     let pending: Vec<Value> = pending
         .filter_map(|call| operation_edn(key, call.invoked))
@@ -100,8 +101,8 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
         let previous_step = previous_ok
             .clone()
             .map(|op| step(op, register_edn(key, state)));
-        let illegal_step = knossos_record("Inconsistent", "msg", message.into());
-        let illegal_step = step(completion.clone().into(), illegal_step);
+        let inconsistent_model = knossos_record("Inconsistent", "msg", message.into());
+        let illegal_step = step(completion.clone().into(), inconsistent_model);
         Value::vector(previous_step.into_iter().chain([illegal_step]))
     });
     let report = Value::map([

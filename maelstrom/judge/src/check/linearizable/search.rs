@@ -155,20 +155,20 @@ impl Search<'_> {
                 continue;
             }
             let config = &frame.last_move.to;
-            let Some(paths) =
+            let Some(found) =
                 self.problem
                     .moves_via_unanswered_calls(config, ReuseLimit::Once, remaining_budget)
             else {
                 self.effort = self.budget;
                 return None;
             };
-            self.effort += paths.effort;
-            frame.moves = paths.moves;
+            self.effort += found.effort;
+            frame.moves = found.moves;
             frame.has_added_unanswered_moves = true;
             // Some moves were unavailable because too many calls of a class were already spent. For
             // each such class, `blocking_limits` holds the threshold at which the moves become
             // unavailable. Merge these thresholds into the cause.
-            for (class, count) in paths.blocking_limits.iter() {
+            for (class, count) in found.blocking_limits.iter() {
                 frame.cause.raise(class, count);
             }
         }

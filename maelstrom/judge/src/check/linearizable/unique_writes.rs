@@ -113,8 +113,8 @@ impl<'a> UniqueWrites<'a> {
         // time range, which bounds the number of iterations.
         let mut linearizable_until = 0;
         loop {
-            let (returned, call) = conflict.last_return;
-            match self.blocks_until(returned) {
+            let (return_time, call) = conflict.last_return;
+            match self.blocks_until(return_time) {
                 Ok((_, blocks)) => {
                     return Err(Violation {
                         call,
@@ -147,14 +147,15 @@ impl<'a> UniqueWrites<'a> {
 
 /// For each `n`, finds the two blocks in `blocks[..n]` that have the greatest `latest_invocation`. Entry `n` of the
 /// result holds the indices of these two blocks, with the later block first.
-fn latest_invoked_by_prefix(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
-    let invoked = |block: Option<usize>| block.map(|block| blocks[block].latest_invocation.0);
+fn two_latest_blocks_per_prefix(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
+    let invocation_time =
+        |block: Option<usize>| block.map(|block| blocks[block].latest_invocation.0);
     let mut latest = vec![[None; 2]];
     for block in (0..blocks.len()).map(Some) {
         let [first, second] = latest[latest.len() - 1];
         latest.push(match () {
-            () if invoked(block) > invoked(first) => [block, first],
-            () if invoked(block) > invoked(second) => [first, block],
+            () if invocation_time(block) > invocation_time(first) => [block, first],
+            () if invocation_time(block) > invocation_time(second) => [first, block],
             () => [first, second],
         });
     }
@@ -163,7 +164,7 @@ fn latest_invoked_by_prefix(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
 
 /// Finds two interleaved blocks. `blocks` must be sorted by earliest return.
 fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
-    let latest = latest_invoked_by_prefix(blocks);
+    let latest = two_latest_blocks_per_prefix(blocks);
     (0..blocks.len()).find_map(|index| {
         let block = blocks[index];
         let predecessor_count =
@@ -176,7 +177,7 @@ fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
 
 /// Returns every value that the register can hold at the end of a linearization of `blocks`.
 fn last_values(blocks: &[Block]) -> BTreeSet<Symbol> {
-    let latest = latest_invoked_by_prefix(blocks)[blocks.len()];
+    let latest = two_latest_blocks_per_prefix(blocks)[blocks.len()];
     let may_be_last = |&index: &usize| {
         let mut others = latest.into_iter().flatten();
         let other = others.find(|&other| other != index);

@@ -103,15 +103,15 @@ fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, phantom_record: &Rec
     let sent_pairs: BTreeSet<(Key, [i64; 2])> = pairs(|op| &op.sends)
         .filter_map(|(key, record)| Some((key, integer_pair(key, record)?)))
         .collect();
-    let is_reversed = |key: Key, record: &Record| {
+    let looks_reversed = |key: Key, record: &Record| {
         integer_pair(key, record)
             .is_some_and(|[first, second]| sent_pairs.contains(&(key, [second, first])))
     };
     let polled_pairs = || pairs(|op| &op.polls);
     let reversed_count = polled_pairs()
-        .filter(|(key, record)| is_reversed(*key, record))
+        .filter(|(key, record)| looks_reversed(*key, record))
         .count();
-    is_reversed(key, phantom_record) && 10 * reversed_count >= 9 * polled_pairs().count()
+    looks_reversed(key, phantom_record) && 10 * reversed_count >= 9 * polled_pairs().count()
 }
 
 /// Finds a key that appears in poll results, but always with an empty list of messages. Jepsen's checker crashes on
@@ -187,8 +187,8 @@ pub(super) fn find_lost_writes(
         let Some(max_read_index) = max_read_index else {
             continue;
         };
-        let mut highest_messages = order.messages_at[max_read_index].iter();
-        let reader = highest_messages.find_map(|&message| info.messages[message].first_read);
+        let mut messages_at_max_index = order.messages_at[max_read_index].iter();
+        let reader = messages_at_max_index.find_map(|&message| info.messages[message].first_read);
         let reader = reader.expect("the message at this index was read");
         for (index, messages) in order.messages_at[..=max_read_index].iter().enumerate() {
             for &message in messages {

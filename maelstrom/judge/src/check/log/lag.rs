@@ -155,7 +155,7 @@ impl Positions {
                 .map_or(-1, |&index| previous.entries[index].1);
             self.raise_position(key, position);
         }
-        self.reorder(parsed);
+        self.sort_like_clojure_map(parsed);
     }
 
     /// Advances the position of every polled key, even if no `assign` operation listed the key.
@@ -165,7 +165,7 @@ impl Positions {
             self.raise_position(*key, max_offset(records).unwrap_or(-1));
         }
         if self.entries.len() > previous_len {
-            self.reorder(parsed);
+            self.sort_like_clojure_map(parsed);
         }
     }
 
@@ -179,7 +179,7 @@ impl Positions {
 
     /// Sorts the entries by hash if there are more than `ARRAY_MAP_MAX`. A Clojure map iterates in
     /// insertion order up to that size, and in hash order above it.
-    fn reorder(&mut self, parsed: &ParsedHistory) {
+    fn sort_like_clojure_map(&mut self, parsed: &ParsedHistory) {
         if self.entries.len() > ARRAY_MAP_MAX {
             self.entries
                 .sort_by_cached_key(|(key, _)| hash_order_key(parsed.key(*key)));

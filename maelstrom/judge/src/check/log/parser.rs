@@ -150,11 +150,11 @@ impl<'h> ParsedHistory<'h> {
     }
 
     fn intern_key(&mut self, key: &'h Value) -> Key {
-        let number = self.key_values.intern(key);
-        if number == self.keys.len() {
+        let index = self.key_values.intern(key);
+        if index == self.keys.len() {
             self.keys.push(KeyInfo::default());
         }
-        number
+        index
     }
 }
 

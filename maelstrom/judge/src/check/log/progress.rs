@@ -24,7 +24,7 @@ struct ProgressRules {
     messages: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey,
     /// Returns whether an operation with the given outcome may advance its process's position. If
     /// not, the operation is not compared with that position either.
-    advances_position: fn(Kind) -> bool,
+    may_advance_position: fn(Kind) -> bool,
     /// Whether an assignment (an operation that sets the keys to poll) can reset a process's
     /// position. `Rules::Jepsen` ignores this field and always allows the reset.
     is_reset_by_assignment: bool,
@@ -44,7 +44,7 @@ struct JumpErrors {
 
 const POLL_RULES: ProgressRules = ProgressRules {
     messages: |op| &op.polls,
-    advances_position: |kind| kind == Kind::Ok,
+    may_advance_position: |kind| kind == Kind::Ok,
     is_reset_by_assignment: true,
     within_operation: JumpErrors {
         skip: Some(ErrorType::IntPollSkip),
@@ -58,7 +58,7 @@ const POLL_RULES: ProgressRules = ProgressRules {
 
 const SEND_RULES: ProgressRules = ProgressRules {
     messages: |op| &op.sends,
-    advances_position: |kind| kind != Kind::Fail,
+    may_advance_position: |kind| kind != Kind::Fail,
     is_reset_by_assignment: false,
     within_operation: JumpErrors {
         skip: Some(ErrorType::IntSendSkip),
@@ -85,9 +85,11 @@ pub(super) fn find_jumps(
 ) {
     let is_jepsen = parsed.rules == Rules::Jepsen;
     for progress_rules in [POLL_RULES, SEND_RULES] {
-        let mut processes: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
+        let mut positions_by_process: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
         for (id, op) in parsed.ops.iter().enumerate() {
-            let positions = processes.entry(op.completion.process).or_default();
+            let positions = positions_by_process
+                .entry(op.completion.process)
+                .or_default();
             // After an assignment, the process keeps its positions only for the assigned keys.
             // Under `Rules::Definition`, an assignment clears all positions if it rewinds the
             // process to the beginning of the logs. An assignment that definitely failed has no
@@ -132,7 +134,7 @@ pub(super) fn find_jumps(
                 }
                 let first = records.first().map_or((id, None), position_of);
                 let last = records.last().map_or((id, None), position_of);
-                if !(progress_rules.advances_position)(op.kind) {
+                if !(progress_rules.may_advance_position)(op.kind) {
                     continue;
                 }
                 if let Some(previous_position) = positions.get(key) {

@@ -25,7 +25,7 @@ struct Reader {
     /// no gaps even if offsets do.
     positions: BTreeMap<Key, Option<usize>>,
     /// The number of empty polls since the reader last received a message.
-    empty_polls: usize,
+    empty_poll_count: usize,
     last_poll: OpId,
 }
 
@@ -45,7 +45,7 @@ pub(super) fn find_unreached(
                 let reader = Reader {
                     assignment: id,
                     positions: keys.iter().map(|key| (*key, None)).collect(),
-                    empty_polls: 0,
+                    empty_poll_count: 0,
                     last_poll: id,
                 };
                 readers.insert(process, reader);
@@ -55,10 +55,10 @@ pub(super) fn find_unreached(
             && let Some(reader) = readers.get_mut(&process)
         {
             reader.last_poll = id;
-            reader.empty_polls += 1;
+            reader.empty_poll_count += 1;
             for (key, records) in &op.polls {
                 if let Some(last) = records.last() {
-                    reader.empty_polls = 0;
+                    reader.empty_poll_count = 0;
                     let index = orders[*key].last_index[last.message];
                     reader.positions.insert(*key, index);
                 }
@@ -66,7 +66,7 @@ pub(super) fn find_unreached(
         }
     }
     for reader in readers.values() {
-        if reader.empty_polls >= EMPTY_POLLS_MIN {
+        if reader.empty_poll_count >= EMPTY_POLLS_MIN {
             reader.report_unreached(parsed, orders, anomalies);
         }
     }

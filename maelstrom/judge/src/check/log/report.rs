@@ -214,7 +214,7 @@ impl Report<'_, '_> {
                 .iter()
                 .map(|&message| self.message_edn(key, message))
         };
-        let messages_text = self.format_messages_with_sends(key, messages);
+        let messages_text = self.format_messages_with_outcomes(key, messages);
         let last_op = ops[ops.len() - 1];
         let reader = self.cite_op(last_op);
         let operation_edn = |op: OpId, affected: &[Message]| self.op_to_edn(op, key, affected);
@@ -366,8 +366,8 @@ impl Report<'_, '_> {
             let examples = messages.iter().take(SHORT_EXAMPLES_MAX);
             Value::list(examples.map(|&message| self.message_edn(key, message)))
         });
-        let mut ops_iter = self.parsed.ops.iter();
-        let last_transaction = ops_iter.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
+        let mut all_ops = self.parsed.ops.iter();
+        let last_transaction = all_ops.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
         let time = last_transaction.map(|op| op.completion.time.as_nanos() as i128);
         let edn = Value::map([
             ("time", time.into()),
@@ -375,7 +375,7 @@ impl Report<'_, '_> {
             ("messages", messages),
         ]);
         let key_texts = unseen.iter().take(LISTED_ITEMS_MAX).map(|(key, messages)| {
-            let messages = self.format_messages_with_sends(*key, messages);
+            let messages = self.format_messages_with_outcomes(*key, messages);
             format!("key {}: {messages}", self.key_edn(*key))
         });
         let key_texts: Vec<String> = key_texts.collect();
@@ -456,7 +456,7 @@ impl Report<'_, '_> {
 
     /// Lists the messages, and states the outcome of each message's send operation. For example:
     /// `7 (acknowledged in operation 12), 8 (refused in operation 14)`.
-    fn format_messages_with_sends(&self, key: Key, messages: &[Message]) -> String {
+    fn format_messages_with_outcomes(&self, key: Key, messages: &[Message]) -> String {
         format_list(messages.iter().map(|&message| {
             let writer = &self.parsed.ops[self.parsed.writer(key, message)];
             let outcome = match writer.kind {

@@ -98,33 +98,36 @@ fn minimized_counterexample<M: Model>(
     let relevant_calls: Vec<usize> = (0..calls.len())
         .filter(|&call| Some(calls[call].invoked) < cutoff)
         .collect();
-    let is_answered = |call: &usize| {
+    let has_returned_by_cutoff = |call: &usize| {
         calls[*call]
             .returned
             .is_some_and(|time| Some(time) <= cutoff)
     };
-    let mut counterexample: Vec<usize> =
-        relevant_calls.iter().copied().filter(is_answered).collect();
+    let mut counterexample: Vec<usize> = relevant_calls
+        .iter()
+        .copied()
+        .filter(has_returned_by_cutoff)
+        .collect();
     let mut total_visits = 0;
     // Returns `(is_counterexample, has_budget)` for `subset`. The check treats all calls outside
     // `subset` as unanswered, which means that they may or may not have taken effect.
     let mut check_subset = |subset: &[usize]| {
-        let mut is_kept = vec![false; calls.len()];
-        subset.iter().for_each(|&call| is_kept[call] = true);
+        let mut is_in_subset = vec![false; calls.len()];
+        subset.iter().for_each(|&call| is_in_subset[call] = true);
         let relaxed_calls: Vec<_> = relevant_calls
             .iter()
             .map(|&call| Call {
-                returned: calls[call].returned.filter(|_| is_kept[call]),
+                returned: calls[call].returned.filter(|_| is_in_subset[call]),
                 ..calls[call].clone()
             })
             .collect();
-        let mut attempt_visits = 0;
+        let mut subset_visits = 0;
         let result = search(model, &relaxed_calls, are_equal, &mut |visits| {
-            attempt_visits = visits;
+            subset_visits = visits;
             // Checking one subset may use at most 1/40 of the budget.
             visits < MINIMIZATION_BUDGET / 40
         });
-        total_visits += attempt_visits;
+        total_visits += subset_visits;
         (
             matches!(result, SearchResult::Stuck { .. }),
             total_visits < MINIMIZATION_BUDGET,

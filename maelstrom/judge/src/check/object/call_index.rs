@@ -140,18 +140,18 @@ fn relevant_unanswered<M: Model>(
     relevant
 }
 
-/// Groups unanswered calls that have equal operations. `positions` holds the indices of these calls
-/// in `calls`. Returns the values for `CallIndex::unanswered` and `CallIndex::groups`.
+/// Groups unanswered calls that have equal operations. `call_indices` holds the indices of these
+/// calls in `calls`. Returns the values for `CallIndex::unanswered` and `CallIndex::groups`.
 fn group_equal_calls<Op>(
-    positions: &[usize],
+    call_indices: &[usize],
     calls: &[Call<&Op>],
     are_equal: OpEquality<'_, Op>,
 ) -> (Vec<UnansweredCall>, Vec<Vec<u32>>) {
-    let mut unanswered = Vec::with_capacity(positions.len());
+    let mut unanswered = Vec::with_capacity(call_indices.len());
     let mut groups: Vec<Vec<u32>> = Vec::new();
-    for (index, &call) in (0..).zip(positions) {
+    for (index, &call) in (0..).zip(call_indices) {
         let is_equal =
-            |group: &Vec<u32>| are_equal(calls[positions[group[0] as usize]].op, calls[call].op);
+            |group: &Vec<u32>| are_equal(calls[call_indices[group[0] as usize]].op, calls[call].op);
         let group = groups.iter().position(is_equal).unwrap_or(groups.len());
         if group == groups.len() {
             groups.push(Vec::new());

@@ -36,7 +36,7 @@ pub(super) struct UsualEffects<S> {
     /// result, and becomes `None` if it grows too long.
     exceptions: BTreeMap<Rc<S>, (u32, Option<Vec<u32>>)>,
     /// Whether there has been a state in which most calls had their usual effect.
-    has_usual_effects: bool,
+    has_been_useful: bool,
 }
 
 impl<S: Clone + Ord> UsualEffects<S> {
@@ -44,7 +44,7 @@ impl<S: Clone + Ord> UsualEffects<S> {
         UsualEffects {
             usual_effects: vec![None; call_count],
             exceptions: BTreeMap::new(),
-            has_usual_effects: false,
+            has_been_useful: false,
         }
     }
 
@@ -60,7 +60,7 @@ impl<S: Clone + Ord> UsualEffects<S> {
         count: u32,
         step: impl Fn(u32) -> Vec<S>,
     ) -> Option<&[u32]> {
-        if !self.has_usual_effects && self.exceptions.len() > MAX_PROBED_STATES {
+        if !self.has_been_useful && self.exceptions.len() > MAX_PROBED_STATES {
             return None;
         }
         let entry = self.exceptions.entry(state.clone());
@@ -80,7 +80,7 @@ impl<S: Clone + Ord> UsualEffects<S> {
                 *exceptions = None;
             }
         }
-        self.has_usual_effects |= exceptions
+        self.has_been_useful |= exceptions
             .as_ref()
             .is_some_and(|unusual_calls| unusual_calls.len() < *tried_count as usize / 2);
         exceptions.as_deref()

@@ -184,12 +184,17 @@ impl<M: Model> Search<'_, M> {
         while let Some(next_config) = next {
             self.visited += 1;
             if next_config.layer == self.call_index.layer_count() {
-                let path = self
+                let configs = self
                     .stack
                     .iter()
                     .map(|frame| &frame.config)
                     .chain([&next_config]);
-                return Some(path.flat_map(|config| &config.new_calls).copied().collect());
+                return Some(
+                    configs
+                        .flat_map(|config| &config.new_calls)
+                        .copied()
+                        .collect(),
+                );
             }
             if !should_continue(self.visited) {
                 self.is_stopped = true;
@@ -203,10 +208,10 @@ impl<M: Model> Search<'_, M> {
         None
     }
 
-    /// Returns the operation of an answered call. `answered` is an index into
+    /// Returns the operation of an answered call. `answered_index` is an index into
     /// `CallIndex::answered`.
-    fn op(&self, answered: u32) -> &M::Op {
-        self.calls[self.call_index.answered[answered as usize]].op
+    fn op(&self, answered_index: u32) -> &M::Op {
+        self.calls[self.call_index.answered[answered_index as usize]].op
     }
 
     fn push_frame(&mut self, config: Configuration<M::State>) {

@@ -46,12 +46,12 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
         .iter()
         .map(|(_, completion)| *completion)
         .filter(|completion| contains_element(completion));
-    let first_sighting = acks.chain(containing_reads).min_by_key(|op| op.index);
+    let first_known_op = acks.chain(containing_reads).min_by_key(|op| op.index);
 
     let index = |op: Option<&Operation>| op.map_or(-1, |op| op.index as i64);
-    let latency = |read: Option<&Operation>, first_sighting: &Operation| {
+    let latency = |read: Option<&Operation>, first_known_op: &Operation| {
         let end_nanos = read.map_or(0, |op| op.time.as_nanos() as i64 + 1);
-        let nanos = (end_nanos - first_sighting.time.as_nanos() as i64).max(0);
+        let nanos = (end_nanos - first_known_op.time.as_nanos() as i64).max(0);
         Duration::from_millis(nanos as u64 / 1_000_000)
     };
     let final_reads = || reads.iter().filter(|(op, _)| op.is_final());
@@ -59,21 +59,21 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
         .clients()
         .find(|op| op.is_final())
         .map(|op| op.index);
-    let was_known_before_final_phase = first_sighting.is_some_and(|first_sighting| {
-        final_phase_start.is_some_and(|final_phase_start| first_sighting.index < final_phase_start)
+    let was_known_before_final_phase = first_known_op.is_some_and(|first_known_op| {
+        final_phase_start.is_some_and(|final_phase_start| first_known_op.index < final_phase_start)
     });
-    if let Some(first_sighting) = first_sighting
+    if let Some(first_known_op) = first_known_op
         && was_known_before_final_phase
         && final_reads().any(|(_, completion)| !contains_element(completion))
     {
-        return Some((Outcome::Lost, latency(last_present, first_sighting)));
+        return Some((Outcome::Lost, latency(last_present, first_known_op)));
     }
-    Some(match (first_sighting, last_absent) {
-        (Some(first_sighting), _) if index(last_present) > index(last_absent) => {
-            (Outcome::Stable, latency(last_absent, first_sighting))
+    Some(match (first_known_op, last_absent) {
+        (Some(first_known_op), _) if index(last_present) > index(last_absent) => {
+            (Outcome::Stable, latency(last_absent, first_known_op))
         }
-        (Some(first_sighting), Some(_)) if index(last_absent) > first_sighting.index as i64 => {
-            (Outcome::Lost, latency(last_present, first_sighting))
+        (Some(first_known_op), Some(_)) if index(last_absent) > first_known_op.index as i64 => {
+            (Outcome::Lost, latency(last_present, first_known_op))
         }
         _ => (Outcome::NeverRead, Duration::ZERO),
     })
@@ -97,10 +97,10 @@ fn histories() -> impl Strategy<Value = History> {
         let mut pending: [Option<String>; 5] = Default::default();
         let mut adds = 0..;
         let entries = steps.into_iter().enumerate();
-        let entries = entries.map(|(i, (process, is_add, outcome, read_values))| {
+        let entries = entries.map(|(i, (process, is_add, outcome_index, read_values))| {
             let pending = &mut pending[process];
             let entry = match pending.take() {
-                Some(request) => match ["ok", "ok", "fail", "info"][outcome] {
+                Some(request) => match ["ok", "ok", "fail", "info"][outcome_index] {
                     "ok" => format!("ok {}", request.replace("nil", &format!("{read_values:?}"))),
                     outcome => format!("{outcome} {request}"),
                 },

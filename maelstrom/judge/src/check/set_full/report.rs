@@ -61,7 +61,11 @@ pub(super) fn analyze(
         lines.push(format!("lost elements: {}{examples}", lost.len()));
         Some(lines.join("\n"))
     } else if stable.is_empty() {
-        Some(explain_unknown(history, add_function, elements.len()))
+        Some(explain_unknown_verdict(
+            history,
+            add_function,
+            elements.len(),
+        ))
     } else {
         None
     };
@@ -187,7 +191,7 @@ fn contradiction(history: &History, element: &Element) -> Contradiction {
 
 /// Explains the verdict `unknown`. The checker gives this verdict if there are neither stable nor
 /// lost elements.
-fn explain_unknown(history: &History, add_function: &str, attempt_count: usize) -> String {
+fn explain_unknown_verdict(history: &History, add_function: &str, attempt_count: usize) -> String {
     let is_ok_read = |op: &&Operation| op.kind == Kind::Ok && op.f == "read";
     let reads = history.clients().filter(is_ok_read).count();
     format!(

@@ -23,12 +23,12 @@ fn analyze(text: &str) -> SetAnalysis {
 fn outcome_of(text: &str) -> (Outcome, Option<u128>) {
     let analysis = analyze(text);
     assert_eq!(analysis.attempt_count, 1);
-    let latency = |latency: Option<Duration>| latency.map(|latency| latency.as_millis());
+    let to_millis = |latency: Option<Duration>| latency.map(|latency| latency.as_millis());
     // The argument `1.0` below is a quantile. It selects the maximum latency.
     if analysis.stable_count == 1 {
-        (Outcome::Stable, latency(analysis.stable_latency(1.0)))
+        (Outcome::Stable, to_millis(analysis.stable_latency(1.0)))
     } else if !analysis.lost.is_empty() {
-        (Outcome::Lost, latency(analysis.lost_latency(1.0)))
+        (Outcome::Lost, to_millis(analysis.lost_latency(1.0)))
     } else {
         (Outcome::NeverRead, None)
     }
@@ -93,9 +93,9 @@ fn disappearing_element_is_lost() {
          1 ok read []"
     );
     assert_eq!(outcome_of(&text), (Outcome::Lost, Some(20)));
-    let text = analyze(&text).explanation().unwrap();
+    let explanation = analyze(&text).explanation().unwrap();
     assert_eq!(
-        text,
+        explanation,
         "process 1 did not read 1 value: 5\nlost elements: 1\n  value 5: acknowledged to process 0 at 0.010 s (operation 1), \
          last read by process 1 at 0.030 s (operation 3), missing for process 1 at 0.050 s (operation 5)"
     );
@@ -176,7 +176,7 @@ fn read_that_overlaps_the_add_may_miss_the_element() {
 }
 
 #[test]
-fn read_completed_before_add_is_ignored() {
+fn read_is_ignored_if_it_completes_before_the_add() {
     let text = "1 invoke read nil
                 1 ok read []
                 0 invoke add 5
@@ -256,7 +256,7 @@ fn elements_may_have_mixed_types() {
 }
 
 #[test]
-fn repeated_elements_are_reported_but_valid() {
+fn duplicates_in_a_read_are_reported_but_verdict_is_valid() {
     let text = format!(
         "{ACKED_ADD}1 invoke read nil
          1 ok read [5 7 5 7 5]
@@ -266,8 +266,8 @@ fn repeated_elements_are_reported_but_valid() {
     let analysis = analyze(&text);
     assert_eq!(analysis.verdict(), Verdict::Valid);
     assert_eq!(analysis.repeated, [(5.into(), 3)]);
-    let single_copy = analyze(&format!("{ACKED_ADD}1 invoke read nil\n1 ok read [5]"));
-    assert!(single_copy.repeated.is_empty());
+    let without_duplicates = analyze(&format!("{ACKED_ADD}1 invoke read nil\n1 ok read [5]"));
+    assert!(without_duplicates.repeated.is_empty());
 }
 
 #[test]
@@ -287,7 +287,7 @@ fn latencies_round_down_to_whole_milliseconds() {
 }
 
 #[test]
-fn add_function_name_is_configurable() {
+fn name_of_add_operation_is_configurable() {
     let text = "0 invoke broadcast 5
                 0 ok broadcast 5
                 1 invoke read nil
@@ -323,7 +323,7 @@ fn long_history_with_large_reads_is_checked() {
 }
 
 #[test]
-fn lost_element_finding_cites_evidence() {
+fn finding_for_lost_element_lists_the_relevant_operations() {
     let analysis = check(
         &history(
             "0 invoke add 7

@@ -18,7 +18,7 @@ use crate::edn::Value;
 const EXAMPLES_MAX: usize = 1_000;
 
 /// The maximum number of anomalies that an explanation describes.
-const EXPLAINED_MAX: usize = 3;
+const EXPLAINED_ANOMALIES_MAX: usize = 3;
 
 /// The maximum number of examples per anomaly that `contradictions` returns.
 const CONTRADICTIONS_MAX: usize = 5;
@@ -167,7 +167,7 @@ pub fn find_cycles<'h>(
 pub struct TxnAnalysis {
     data_type: DataType,
     /// The reason why the checker could not reach a verdict, if any.
-    failure: Option<CheckerError>,
+    checker_error: Option<CheckerError>,
     detected: Anomalies,
     /// The detected anomalies that affect the verdict. These are the anomalies that the requested
     /// models forbid, plus `EmptyTransactionGraph` if it was detected.
@@ -188,7 +188,7 @@ impl TxnAnalysis {
         data_type: DataType,
         requested: &RequestedModels,
         detected: Anomalies,
-        failure: Option<CheckerError>,
+        checker_error: Option<CheckerError>,
     ) -> TxnAnalysis {
         let all: BTreeSet<Anomaly> = detected.0.keys().copied().collect();
         let is_reported = |anomaly: &Anomaly| {
@@ -200,7 +200,7 @@ impl TxnAnalysis {
             .map(|name| CheckerError::new(format!("there is no consistency model called {name}")));
         TxnAnalysis {
             data_type,
-            failure: unknown_model.or(failure),
+            checker_error: unknown_model.or(checker_error),
             reported: all.iter().copied().filter(is_reported).collect(),
             disputed_keys: detected.disputed_keys(),
             boundary: model::boundary(&all),
@@ -295,12 +295,12 @@ impl TxnAnalysis {
     /// itself failed, the list includes every detected anomaly. If all examples of an anomaly
     /// involve a disputed key, that anomaly moves to the end of the list.
     fn anomalies_to_explain(&self) -> Vec<Anomaly> {
-        let mut anomalies_to_explain: Vec<Anomaly> = match self.failure {
+        let mut anomalies_to_explain: Vec<Anomaly> = match self.checker_error {
             Some(_) => self.detected.0.keys().copied().collect(),
             None => self.reported.iter().copied().collect(),
         };
         // Mention an empty graph only if there is nothing else to explain.
-        if self.failure.is_some() || anomalies_to_explain.len() > 1 {
+        if self.checker_error.is_some() || anomalies_to_explain.len() > 1 {
             anomalies_to_explain.retain(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph);
         }
         anomalies_to_explain.sort_by_key(|anomaly| self.has_only_disputed_examples(anomaly));
@@ -316,7 +316,7 @@ impl TxnAnalysis {
     /// Returns the anomalies that affect the verdict. The result is empty if the checker itself
     /// failed.
     fn conclusive_anomalies(&self) -> Vec<Anomaly> {
-        match self.failure {
+        match self.checker_error {
             Some(_) => Vec::new(),
             None => self.anomalies_to_explain(),
         }
@@ -361,13 +361,13 @@ impl Analysis for TxnAnalysis {
     /// That happens if a list contains an element that no transaction appended, and all reads agree
     /// on the list's order.
     fn aborts_run(&self) -> bool {
-        self.failure.as_ref().is_some_and(|failure| failure.fatal)
+        self.checker_error.as_ref().is_some_and(|error| error.fatal)
     }
 
     fn verdict(&self) -> Verdict {
         let empty = BTreeSet::from([Anomaly::EmptyTransactionGraph]);
         match &self.reported {
-            _ if self.failure.is_some() => Verdict::Unknown,
+            _ if self.checker_error.is_some() => Verdict::Unknown,
             reported if *reported == empty => self.verdict_if_empty,
             reported => Verdict::from_valid(reported.is_empty()),
         }
@@ -375,12 +375,13 @@ impl Analysis for TxnAnalysis {
 
     fn proves_anomaly(&self) -> bool {
         let mut reported = self.reported.iter();
-        self.failure.is_none() && reported.any(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph)
+        self.checker_error.is_none()
+            && reported.any(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph)
     }
 
     fn to_edn(&self) -> Value {
-        if let Some(failure) = &self.failure {
-            return failure.to_edn();
+        if let Some(checker_error) = &self.checker_error {
+            return checker_error.to_edn();
         }
         let verdict = ("valid?", self.verdict().to_edn());
         let types = Value::list(self.anomaly_types().into_iter().map(Value::keyword));
@@ -443,13 +444,13 @@ impl Analysis for TxnAnalysis {
             return None;
         }
         let anomalies_to_explain = self.anomalies_to_explain();
-        let failure = self.failure.iter().map(|failure| failure.message.clone());
+        let error_message = self.checker_error.iter().map(|error| error.message.clone());
         let undisputed_count = anomalies_to_explain
             .partition_point(|anomaly| !self.has_only_disputed_examples(anomaly));
-        let explained_count = undisputed_count.clamp(1, EXPLAINED_MAX);
+        let explained_count = undisputed_count.clamp(1, EXPLAINED_ANOMALIES_MAX);
         let examples = anomalies_to_explain.iter().take(explained_count);
         let examples = examples.map(|anomaly| self.describe(*anomaly).text);
-        let mut lines: Vec<String> = failure.chain(examples).collect();
+        let mut lines: Vec<String> = error_message.chain(examples).collect();
         if let Some(remaining @ [_, ..]) = anomalies_to_explain.get(explained_count..) {
             lines.push(format!(
                 "also found: {}",

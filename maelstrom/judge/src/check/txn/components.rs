@@ -14,7 +14,7 @@ use super::order::RealTime;
 /// Each component lists its transactions in ascending order. The components are sorted by their
 /// first transaction.
 pub fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> {
-    let node_count = graph.node_count();
+    let transaction_count = graph.node_count();
     // To represent the real-time order with few edges, add extra nodes called *moments*. Each
     // moment stands for the completion of one committed transaction. The moments are numbered
     // chronologically, after all transactions.
@@ -22,32 +22,32 @@ pub fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> 
     // There are three kinds of extra edge. Each committed transaction points to its moment. Each
     // moment points to the next moment. Each transaction has an incoming edge from the latest
     // moment that precedes its start.
-    let predecessor = |vertex: usize, edge_index: usize| match vertex.checked_sub(node_count) {
+    let predecessor = |node: usize, edge_index: usize| match node.checked_sub(transaction_count) {
         Some(moment) => match edge_index {
             0 => Some(real_time.transaction_ending_at(moment)),
-            1 if moment > 0 => Some(vertex - 1),
+            1 if moment > 0 => Some(node - 1),
             _ => None,
         },
         None => {
-            let edges = graph.links_to(vertex);
+            let edges = graph.links_to(node);
             let moment = || {
                 real_time
-                    .moment_before(vertex)
+                    .moment_before(node)
                     .filter(|_| edge_index == edges.len())
             };
             let source = edges.get(edge_index).map(|edge| edge.source());
-            source.or_else(|| Some(node_count + moment()?))
+            source.or_else(|| Some(transaction_count + moment()?))
         }
     };
     let mut cyclic_components = Vec::new();
     for_each_component(
-        node_count + real_time.moment_count(),
+        transaction_count + real_time.moment_count(),
         predecessor,
         |component| {
             if component.len() > 1 {
-                let transactions = component.iter().copied();
+                let nodes = component.iter().copied();
                 let mut members: Vec<Node> =
-                    transactions.filter(|&vertex| vertex < node_count).collect();
+                    nodes.filter(|&node| node < transaction_count).collect();
                 members.sort_unstable();
                 cyclic_components.push(members);
             }

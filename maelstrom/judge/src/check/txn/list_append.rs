@@ -39,11 +39,17 @@ pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
         Ok((versions, txns)) => {
             reads::find(&txns, &versions, &mut anomalies);
             lost_update::find(&txns, &mut anomalies);
-            let lists = Lists {
+            let dependencies = ListDependencies {
                 txns: &txns,
                 versions: &versions,
             };
-            find_cycles(&txns, &lists, DataType::List, &requested, &mut anomalies);
+            find_cycles(
+                &txns,
+                &dependencies,
+                DataType::List,
+                &requested,
+                &mut anomalies,
+            );
             let phantom_error = versions
                 .describe_phantom_element(&txns)
                 .map(CheckerError::fatal);
@@ -63,19 +69,19 @@ pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
 /// In the dependency graph, a `Node` is a transaction and a `Link` is an edge. An `Access`
 /// identifies one micro-operation of a transaction. A link's `second` access depends on its `first`
 /// access.
-struct Lists<'a, 'h> {
+struct ListDependencies<'a, 'h> {
     txns: &'a Transactions<'h>,
     versions: &'a Versions<'h>,
 }
 
-impl Lists<'_, '_> {
+impl ListDependencies<'_, '_> {
     /// Returns `append`, or `None` if its transaction failed.
     fn unless_failed(&self, append: Option<Access>) -> Option<Access> {
         append.filter(|append| !self.txns.all[append.node()].is_failed())
     }
 }
 
-impl<'h> Dependencies<'h> for Lists<'_, 'h> {
+impl<'h> Dependencies<'h> for ListDependencies<'_, 'h> {
     fn links_to(&self, node: Node, yield_link: &mut dyn FnMut(Link<'h>)) {
         let txn = &self.txns.all[node];
         if txn.is_failed() {

@@ -143,7 +143,7 @@ pub fn find_by_name(name: &str) -> Option<&'static Model> {
 
 impl Model {
     /// Returns this model and every weaker model that it implies, directly or transitively.
-    fn implied_models(&'static self) -> Vec<&'static Model> {
+    fn self_and_implied_models(&'static self) -> Vec<&'static Model> {
         let mut all = vec![self];
         let mut next_index = 0;
         while let Some(model) = all.get(next_index) {
@@ -160,7 +160,7 @@ impl Model {
 
     /// Returns all anomalies that this model forbids.
     pub fn forbidden(&'static self) -> BTreeSet<Anomaly> {
-        self.implied_models()
+        self.self_and_implied_models()
             .iter()
             .flat_map(|model| model.forbids)
             .copied()
@@ -185,7 +185,7 @@ pub fn boundary(anomalies: &BTreeSet<Anomaly>) -> Boundary {
     let mut boundary = Boundary::default();
     for model in MODELS.iter().filter(|model| is_violated(model)) {
         // Skip the first element, which is the model itself.
-        if model.implied_models()[1..]
+        if model.self_and_implied_models()[1..]
             .iter()
             .any(|weaker| is_violated(weaker))
         {
@@ -210,7 +210,7 @@ mod tests {
     fn model_names_are_unique_and_resolvable() {
         let mut names = BTreeSet::new();
         for model in MODELS {
-            assert!(!model.implied_models().is_empty());
+            assert!(!model.self_and_implied_models().is_empty());
             for name in [model.name].iter().chain(model.aliases) {
                 assert!(names.insert(*name), "{name} twice");
             }

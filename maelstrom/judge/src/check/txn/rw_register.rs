@@ -52,13 +52,13 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
             let versions = Versions::infer(&txns, use_real_time, &mut anomalies);
             unwritten_value_remark = reads::find(&txns, &mut anomalies);
             lost_update::find(&txns, &mut anomalies);
-            let registers = Registers {
+            let dependencies = RegisterDependencies {
                 txns: &txns,
                 versions: &versions,
             };
             find_cycles(
                 &txns,
-                &registers,
+                &dependencies,
                 DataType::Register,
                 &requested,
                 &mut anomalies,
@@ -74,12 +74,12 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
 }
 
 /// Infers the dependencies between transactions. It uses their reads, their writes and the version order.
-struct Registers<'a, 'h> {
+struct RegisterDependencies<'a, 'h> {
     txns: &'a Transactions<'h>,
     versions: &'a Versions<'h>,
 }
 
-impl<'h> Dependencies<'h> for Registers<'_, 'h> {
+impl<'h> Dependencies<'h> for RegisterDependencies<'_, 'h> {
     fn links_to(&self, node: Node, yield_link: &mut dyn FnMut(Link<'h>)) {
         let txn = &self.txns.all[node];
         if !txn.is_ok() {

@@ -178,17 +178,17 @@ impl<'a> Component<'a> {
             index.map_or(Relations::default(), |index| links[index].1)
         };
         let links: Vec<Relations> = walk.iter().zip(next).map(link).collect();
-        let [write_relations, all_relations] =
+        let [g0_relations, g1c_relations] =
             [Shape::G0, Shape::G1c].map(|shape| non_anti_relations(Class { shape, order }));
-        let can_form_g0 = links.iter().all(|link| link.intersects(write_relations));
+        let can_form_g0 = links.iter().all(|link| link.intersects(g0_relations));
         let choose_relation = |link: &Relations| {
             if can_form_g0 {
-                link.intersection(write_relations).next()
+                link.intersection(g0_relations).next()
             } else if link.contains(Relation::Wr) {
                 // Prefer the read dependency, which is more informative than the write dependency.
                 Some(Relation::Wr)
             } else {
-                link.intersection(all_relations)
+                link.intersection(g1c_relations)
                     .chain(link.intersection(Relations::of(&[Relation::Rw])))
                     .next()
             }
@@ -210,12 +210,12 @@ impl<'a> Component<'a> {
         match class.shape {
             Shape::G0 => self.find_cycle_through(|link| link.contains(Relation::Ww), is_non_anti),
             Shape::G1c => {
-                let writes = self::non_anti_relations(Class {
+                let g0_relations = self::non_anti_relations(Class {
                     shape: Shape::G0,
                     ..class
                 });
                 self.find_cycle_through(
-                    |link| is_non_anti(link) && !link.intersects(writes),
+                    |link| is_non_anti(link) && !link.intersects(g0_relations),
                     is_non_anti,
                 )
             }
@@ -266,9 +266,9 @@ impl<'a> Component<'a> {
             self.links_matching(is_anti).collect(),
             self.links_matching(is_non_anti).collect(),
         ];
-        let cyclic_anti_links = pivots_on_cycles(node_count, &anti_links, &non_anti_links);
+        let anti_links_on_cycles = pivots_on_cycles(node_count, &anti_links, &non_anti_links);
         PathFinder::new(node_count, non_anti_links.into_iter())
-            .shortest_cycle(cyclic_anti_links.into_iter(), |_| true)
+            .shortest_cycle(anti_links_on_cycles.into_iter(), |_| true)
     }
 
     /// Finds a cycle without adjacent anti-dependencies.

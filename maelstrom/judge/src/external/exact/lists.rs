@@ -79,11 +79,11 @@ pub(super) fn resolve_reads(
         }
     }
     for (key, longest) in (0..).zip(&mut longest) {
-        let versions = resolver.resolve_appends(key, longest)?;
-        for writer in &versions {
+        let writers = resolver.resolve_appends(key, longest)?;
+        for writer in &writers {
             observations.is_committed[*writer] = true;
         }
-        observations.versions[key as usize] = versions;
+        observations.versions[key as usize] = writers;
     }
 
     // For each key: the latest transaction that appended to the key, and how many elements that
@@ -109,7 +109,7 @@ pub(super) fn resolve_reads(
                     key: mop.key,
                     mop_index,
                     source: last_foreign_append.map(|(append, _)| append.txn),
-                    version_count: last_foreign_append.map_or(0, |(_, versions)| versions),
+                    version_count: last_foreign_append.map_or(0, |(_, version)| version),
                 });
             }
         }
@@ -163,7 +163,7 @@ impl<'h> ListReadResolver<'_, 'h> {
         longest: &mut LongestRead<'_>,
     ) -> Result<Vec<Node>, PrecheckError> {
         let (writes, reader) = (self.writes, longest.reader);
-        let (mut versions, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut writers, mut seen) = (Vec::new(), BTreeSet::new());
         for element in &*longest.elements {
             let Some(append) = writes.get(key, element) else {
                 return Err(writes.unwritten_value_anomaly(reader, key, element));
@@ -190,10 +190,10 @@ impl<'h> ListReadResolver<'_, 'h> {
                 );
                 return Err(writes.anomaly("G0", reader, key, &detail));
             }
-            versions.extend((append.ordinal == 0).then_some(append.txn));
-            longest.appends.push((append, versions.len() as u32));
+            writers.extend((append.ordinal == 0).then_some(append.txn));
+            longest.appends.push((append, writers.len() as u32));
         }
-        Ok(versions)
+        Ok(writers)
     }
 
     /// Finds the last *foreign* append in `read_appends`, that is, the last one that `reader` did

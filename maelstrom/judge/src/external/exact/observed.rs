@@ -64,26 +64,26 @@ pub(super) enum PrecheckError {
 /// One list of items per transaction. All lists share a single allocation.
 pub(super) struct PerTransaction<T> {
     items: Vec<T>,
-    end_offsets: Vec<u32>,
+    boundaries: Vec<u32>,
 }
 
 impl<T> PerTransaction<T> {
     fn new() -> Self {
         PerTransaction {
             items: Vec::new(),
-            end_offsets: vec![0],
+            boundaries: vec![0],
         }
     }
 
     /// Adds the list for the next transaction.
     pub fn push(&mut self, items: impl IntoIterator<Item = T>) {
         self.items.extend(items);
-        self.end_offsets.push(self.items.len() as u32);
+        self.boundaries.push(self.items.len() as u32);
     }
 
     /// Returns the items of `node`, or an empty slice if the node is not a transaction.
     pub fn get(&self, node: Node) -> &[T] {
-        match self.end_offsets.get(node..node + 2) {
+        match self.boundaries.get(node..node + 2) {
             Some(&[start, end]) => &self.items[start as usize..end as usize],
             _ => &[],
         }

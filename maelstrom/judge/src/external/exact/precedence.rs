@@ -104,7 +104,7 @@ impl Precedence {
             steps: 0,
         };
         for &(first, second) in edges {
-            precedence.link_edge(first, second);
+            precedence.insert_edge_without_proof(first, second);
         }
         // The current path of a depth-first traversal, which follows edges backward. Each element
         // holds a node and the next incoming edge to follow.
@@ -253,8 +253,7 @@ impl Precedence {
         if path.is_empty() { Ok(()) } else { Err(path) }
     }
 
-    /// Inserts an edge into the graph, but stores no proof for it.
-    fn link_edge(&mut self, first: Node, second: Node) -> EdgeId {
+    fn insert_edge_without_proof(&mut self, first: Node, second: Node) -> EdgeId {
         let id = self.edges.len() as EdgeId;
         self.edges.push(Edge {
             first: first as u32,
@@ -270,7 +269,7 @@ impl Precedence {
         /// until the search ends. This way, the caller's step budget also limits memory use.
         const STEPS_PER_EDGE: usize = 100;
         self.steps += STEPS_PER_EDGE + 4 * (proof.choices.len() + proof.edges.len());
-        let id = self.link_edge(first, second);
+        let id = self.insert_edge_without_proof(first, second);
         let choices = proof.choices.clone();
         self.added_edges.push(AddedEdge {
             proof,

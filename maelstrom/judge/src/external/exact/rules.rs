@@ -62,9 +62,9 @@ enum ChainState {
 }
 
 /// Returns the state after `dependency` is traversed, or `None` if `rule` ignores that dependency.
-fn next_chain_state(rule: Rule, chain: ChainState, dependency: Dependency) -> Option<ChainState> {
+fn next_chain_state(rule: Rule, state: ChainState, dependency: Dependency) -> Option<ChainState> {
     use {ChainState::*, Dependency::*, Rule::*};
-    Some(match (rule, chain, dependency) {
+    Some(match (rule, state, dependency) {
         (ReadAtomic | MonotonicAtomicView, Start, Read)
         | (UpdateAtomic, Start, Read | Write)
         | (Causal, _, Read | Session)
@@ -87,7 +87,7 @@ fn next_chain_state(rule: Rule, chain: ChainState, dependency: Dependency) -> Op
 #[derive(Clone, Copy)]
 struct Link {
     node: Node,
-    chain: ChainState,
+    state: ChainState,
     /// The index of the link from which the traversal reached this link.
     previous_link: usize,
     /// The two transactions whose order creates the dependency between the previous link and this
@@ -298,14 +298,14 @@ impl Prefix {
         let first_missed_position = self.positions[stale_read.missed];
         let mut links = vec![Link {
             node: stale_read.reader,
-            chain: ChainState::Start,
+            state: ChainState::Start,
             previous_link: 0,
             pair: None,
         }];
         let mut seen = HashSet::default();
         let mut link_index = 0;
-        while let Some(&Link { node, chain, .. }) = links.get(link_index) {
-            let must_be_visible = matches!(chain, ChainState::Visible | ChainState::OwnSession);
+        while let Some(&Link { node, state, .. }) = links.get(link_index) {
+            let must_be_visible = matches!(state, ChainState::Visible | ChainState::OwnSession);
             if must_be_visible
                 && observations
                     .find_update(node, stale_read.read.key)
@@ -332,15 +332,15 @@ impl Prefix {
                 1 + observations.reads.get(node).len() + observations.updates(node).len();
             use Dependency::*;
             for dependency in [Read, Session, Write, Anti] {
-                let Some(chain) = next_chain_state(rule, chain, dependency) else {
+                let Some(state) = next_chain_state(rule, state, dependency) else {
                     continue;
                 };
                 let mut add_link = |node: Node, pair| {
                     steps += 4;
-                    if self.positions[node] >= first_missed_position && seen.insert((node, chain)) {
+                    if self.positions[node] >= first_missed_position && seen.insert((node, state)) {
                         links.push(Link {
                             node,
-                            chain,
+                            state,
                             previous_link: link_index,
                             pair,
                         });

@@ -34,10 +34,10 @@ pub(super) fn withhold_if_ambiguous(
         Verdict::Valid | Verdict::Unknown => question.impact == Impact::Any,
     });
     // Some questions only add a remark to the result. The rest are open.
-    let (remarks, open_questions): (Vec<_>, Vec<_>) = (questions.iter())
+    let (remark_questions, open_questions): (Vec<_>, Vec<_>) = (questions.iter())
         .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
     let field_name = |question: &Question| transcript.cells.interned_text(question.name);
-    let condition = |question: &Question| {
+    let if_clause = |question: &Question| {
         format!(
             "if the field {:?} {}",
             field_name(question),
@@ -58,7 +58,7 @@ pub(super) fn withhold_if_ambiguous(
         .map(|alternative_verdict| {
             format!(
                 "{}, the history is {}: use {}. If not, it is {}: use {}",
-                condition(only_question),
+                if_clause(only_question),
                 alternative_verdict.name(),
                 only_question.suggested_options,
                 verdict.name(),
@@ -69,7 +69,7 @@ pub(super) fn withhold_if_ambiguous(
             let line = |question: &&Question| {
                 format!(
                     "\n{}, use {}. If not, use {}",
-                    condition(question),
+                    if_clause(question),
                     question.suggested_options,
                     option_to_ignore_field(question)
                 )
@@ -86,12 +86,12 @@ pub(super) fn withhold_if_ambiguous(
     let remark = |question: &Question| {
         format!(
             "{}, use {}",
-            condition(question),
+            if_clause(question),
             question.suggested_options
         )
     };
     Box::new(WithRemarks(
-        remarks.into_iter().map(remark).collect(),
+        remark_questions.into_iter().map(remark).collect(),
         analysis,
     ))
 }

@@ -139,9 +139,9 @@ fn parse_account(index: usize, account: &Value) -> Option<(Value, &Value)> {
     if account.as_map().is_none() {
         return Some((index.into(), account));
     }
-    let name = account.field_values(ID_FIELDS).next().cloned();
+    let id = account.field_values(ID_FIELDS).next().cloned();
     Some((
-        name.unwrap_or(index.into()),
+        id.unwrap_or(index.into()),
         account.field_values(BALANCE_FIELDS).next()?,
     ))
 }

@@ -87,7 +87,7 @@ impl Shape {
 #[derive(Clone, Debug, Default)]
 pub(super) struct FunctionStats {
     arguments: ShapeCounts,
-    answers: ShapeCounts,
+    responses: ShapeCounts,
     /// The number of operations for which the file records a response but no argument. This happens
     /// in files that record only one value per operation.
     response_only_count: usize,
@@ -99,8 +99,8 @@ impl FunctionStats {
     pub fn is_argument_in_completion(&self) -> bool {
         // Skip `Nothing` and `OnlyKey` in the arguments, and `Nothing` in the responses.
         let [_, _, arguments @ ..] = self.arguments;
-        let [_, answers @ ..] = self.answers;
-        arguments.iter().sum::<usize>() == 0 && answers.iter().sum::<usize>() > 0
+        let [_, responses @ ..] = self.responses;
+        arguments.iter().sum::<usize>() == 0 && responses.iter().sum::<usize>() > 0
     }
 }
 
@@ -132,12 +132,12 @@ impl Conventions {
             if pair.completion.kind != Some(Kind::Ok) {
                 continue;
             }
-            let answer = pair.completion.value;
-            stats.answers[Shape::classify(answer, cells) as usize] += 1;
-            is_jepsen_style &= match (pair.role, cells.as_seq(answer)) {
+            let response = pair.completion.value;
+            stats.responses[Shape::classify(response, cells) as usize] += 1;
+            is_jepsen_style &= match (pair.role, cells.as_seq(response)) {
                 (Role::Query, Some(parts)) => parts.last().is_none_or(is_number_or_nil),
-                (Role::Query, None) => is_number_or_nil(&answer),
-                _ => cells.are_equal(answer, argument),
+                (Role::Query, None) => is_number_or_nil(&response),
+                _ => cells.are_equal(response, argument),
             };
         }
         let has_field = |field| {
@@ -290,12 +290,12 @@ fn infer_keys_in_values(
         return Keys::Value;
     }
     if queries_without_argument > 0 {
-        let count_answers =
-            |shapes: &[Shape]| count(&[Role::Query], |stats| &stats.answers, shapes);
-        let has_other_shapes = count_answers(&[Shape::Triple, Shape::Other]) > 0;
+        let count_responses =
+            |shapes: &[Shape]| count(&[Role::Query], |stats| &stats.responses, shapes);
+        let has_other_shapes = count_responses(&[Shape::Triple, Shape::Other]) > 0;
         if !updates_have_keys
             || has_other_shapes
-            || count_answers(&[Shape::OnlyKey, Shape::Pair, Shape::Nested]) == 0
+            || count_responses(&[Shape::OnlyKey, Shape::Pair, Shape::Nested]) == 0
         {
             return Keys::None;
         }
@@ -367,10 +367,10 @@ fn infer_returned_total(
         _ => transcript.cells.coerce_to_int(value),
     };
     // The number of increments with a numeric response.
-    let mut answer_count = 0;
+    let mut response_count = 0;
     // A new total is normally at least the counter's initial value plus the amount added. A lower
     // response therefore suggests that increments return the old total.
-    let (mut has_non_echo_answer, mut has_answer_too_low_for_new_total) = (false, false);
+    let (mut has_non_echo_response, mut has_response_too_low_for_new_total) = (false, false);
     // That reasoning fails if there are subtractions, because a new total can then be lower too.
     let has_subtractions = pairs.clone().any(|pair| {
         let function = &functions[pair.function];
@@ -380,11 +380,11 @@ fn infer_returned_total(
     // Whether the function has a name like `incr` in the file, rather than `add` or `subtract`.
     // Functions with such names usually return the total.
     let mut has_incr_like_name = false;
-    let (mut smallest_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
+    let (mut smallest_response, mut largest_response, mut largest_read) = (i64::MAX, 0, 0);
     let initial = options.initial.as_int().unwrap_or(0);
     for pair in pairs.filter(|pair| pair.completion.kind == Some(Kind::Ok)) {
-        let (answer, function) = (pair.completion.value, &functions[pair.function]);
-        let Some(number) = as_number(answer) else {
+        let (response, function) = (pair.completion.value, &functions[pair.function]);
+        let Some(number) = as_number(response) else {
             continue;
         };
         if function.role == Role::Query {
@@ -397,17 +397,17 @@ fn infer_returned_total(
         let is_subtraction = function.name == "subtract";
         let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
         let recorded_name = transcript.cells.interned_text(pair.invocation.function);
-        answer_count += 1;
-        has_non_echo_answer |= argument != Some(number)
+        response_count += 1;
+        has_non_echo_response |= argument != Some(number)
             || !transcript
                 .field_value(pair.completion, Field::Answer)
                 .is_absent();
-        has_answer_too_low_for_new_total |= delta > 0 && number < initial.saturating_add(delta);
+        has_response_too_low_for_new_total |= delta > 0 && number < initial.saturating_add(delta);
         has_incr_like_name |= !recorded_name.eq_ignore_ascii_case(function.name);
-        (smallest_answer, largest_answer) =
-            (smallest_answer.min(number), largest_answer.max(number));
+        (smallest_response, largest_response) =
+            (smallest_response.min(number), largest_response.max(number));
     }
-    let returned_total = if has_answer_too_low_for_new_total && !has_subtractions {
+    let returned_total = if has_response_too_low_for_new_total && !has_subtractions {
         ReturnedTotal::Before
     } else {
         ReturnedTotal::After
@@ -416,21 +416,21 @@ fn infer_returned_total(
         Some(returns_total) => returns_total,
         // All increments returned the same number, although reads show that the counter changed.
         // That number is a mere acknowledgment, not a total.
-        None if has_non_echo_answer
-            && answer_count > 2
-            && smallest_answer == largest_answer
+        None if has_non_echo_response
+            && response_count > 2
+            && smallest_response == largest_response
             && largest_read > 1
-            && largest_read != largest_answer =>
+            && largest_read != largest_response =>
         {
             notes.push(format!(
-                "all increments were answered with {smallest_answer}, which was read as an acknowledgement; if it is the \
-                 sum, use --increments-return sum"
+                "all increments were answered with {smallest_response}, which was read as an acknowledgement; \
+                 if it is the sum, use --increments-return sum"
             ));
             false
         }
-        None if has_non_echo_answer => {
+        None if has_non_echo_response => {
             notes.extend(
-                (smallest_answer == largest_answer).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
+                (smallest_response == largest_response).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
             );
             true
         }
@@ -438,12 +438,12 @@ fn infer_returned_total(
         // Treat them as totals if the function has a name like `incr`, and no read returned more
         // than the largest response.
         None => {
-            let returns_total = has_incr_like_name && largest_read <= largest_answer;
+            let returns_total = has_incr_like_name && largest_read <= largest_response;
             notes.extend(
-                (returns_total && answer_count > 1).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
+                (returns_total && response_count > 1).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
             );
             returns_total
         }
     };
-    (returns_total && answer_count > 0).then_some(returned_total)
+    (returns_total && response_count > 0).then_some(returned_total)
 }

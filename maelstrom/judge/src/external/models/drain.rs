@@ -32,8 +32,9 @@ pub(super) fn check_order(
     steps: &[CollectionStep<'_>],
     name: &str,
 ) -> Box<dyn Analysis + Send> {
-    let reordered_drain = find_reordered_drain(steps).filter(|_| collection == Collection::Queue);
-    let result = reordered_drain.or_else(|| {
+    let reordering_violation =
+        find_reordered_drain(steps).filter(|_| collection == Collection::Queue);
+    let result = reordering_violation.or_else(|| {
         let mut positioned_steps = Vec::new();
         for steps in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
             positioned_steps.extend((0..).zip(steps).map(|(position, (op, attempt))| {

@@ -166,11 +166,11 @@ impl<'a> Elements<'a> {
                 // The elements in `group` prove that the collection was nonempty, but not all of
                 // them are needed. Keep an element only if it was present during `empty_removal`
                 // and outlasted every element before it in the group.
-                let mut latest_removal = 0;
+                let mut latest_removal_start = 0;
                 let mut proof = group.clone();
                 proof.retain(|element| {
-                    let is_removed_later = element.present_until() > latest_removal;
-                    latest_removal = latest_removal.max(element.present_until());
+                    let is_removed_later = element.present_until() > latest_removal_start;
+                    latest_removal_start = latest_removal_start.max(element.present_until());
                     is_removed_later
                         && element.present_until() > start
                         && element.present_from() < end

@@ -82,12 +82,12 @@ fn run_checker_threads(
             worker.expect("spawning a checker thread succeeds");
         }
         drop(sender);
-        let report = |(index, analysis): &(usize, KeyAnalysis)| {
+        let report_verdict = |(index, analysis): &(usize, KeyAnalysis)| {
             if let (Some(on_key), Some(key)) = (on_key, objects.get(*index).key()) {
                 on_key(&key, analysis.verdict());
             }
         };
-        results.iter().inspect(report).collect()
+        results.iter().inspect(report_verdict).collect()
     })
 }
 

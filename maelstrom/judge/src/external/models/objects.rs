@@ -191,7 +191,7 @@ impl<'t> Objects<'t> {
             &mut notes,
             &mut cli_options,
         )
-        .map_err(|question| Box::new(CheckResult::unknown(question)) as Box<dyn Analysis>)?;
+        .map_err(|message| Box::new(CheckResult::unknown(message)) as Box<dyn Analysis>)?;
         let conventions = Conventions::infer(
             &transcript,
             &paired_operations,

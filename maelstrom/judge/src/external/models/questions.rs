@@ -132,7 +132,7 @@ struct UnknownField<'t> {
 impl<'t> UnknownField<'t> {
     /// Returns the field's possible meaning, and the verdicts that this meaning could change.
     fn possible_meaning(&self, options: &Options<'_>) -> Option<(CandidateMeaning, Impact)> {
-        let is_flag = |completion| {
+        let is_boolean_or_absent = |completion| {
             matches!(
                 self.value_in(completion),
                 Cell::TRUE | Cell::FALSE | Cell::ABSENT
@@ -159,7 +159,7 @@ impl<'t> UnknownField<'t> {
             possible_key_meaning()
         } else if self
             .ok_operations()
-            .all(|(_, completion)| is_flag(completion))
+            .all(|(_, completion)| is_boolean_or_absent(completion))
             && self
                 .ok_operations()
                 .any(|(_, completion)| self.is_set_in(completion))
@@ -216,11 +216,11 @@ impl<'t> UnknownField<'t> {
         }
         // Assume that the field is part of the key, and look for a *cross-key read*. Such a read
         // returns a value that was never written to its key, which is always invalid.
-        if let Checker::Transactions(write_name, _) = self.model.checker {
+        if let Checker::Transactions(write_op_name, _) = self.model.checker {
             question.implies_invalid = key_evidence::has_cross_key_read_in_transactions(
                 self.transcript,
                 self.operations(),
-                write_name,
+                write_op_name,
                 self.name,
                 &options.initial,
             )?;

@@ -51,14 +51,14 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     let key = object.key().unwrap_or_else(|| Value::keyword("register"));
     let history = object.history_with_mapped_values(|value| Value::vector([key.clone(), value]));
     let analysis = check_with_initial(&history, strict_nil, settings.initial.clone());
-    let unwritten_value = match analysis.verdict() {
-        Verdict::Invalid if settings.initial.is_nil() => first_unwritten_value(&history),
+    let possible_initial_value = match analysis.verdict() {
+        Verdict::Invalid if settings.initial.is_nil() => first_value_seen_before_write(&history),
         _ => None,
     };
     let makes_history_valid = |initial: &Value| {
         check_with_initial(&history, strict_nil, initial.clone()).verdict() == Verdict::Valid
     };
-    let Some(initial) = unwritten_value.filter(makes_history_valid) else {
+    let Some(initial) = possible_initial_value.filter(makes_history_valid) else {
         return Box::new(analysis);
     };
     let note = format!(
@@ -93,7 +93,7 @@ fn check_with_initial(history: &History, strict_nil: bool, initial: Value) -> Li
 
 /// Returns the first value that was observed too early: a read or a successful `cas` saw the value
 /// before any operation had started to write it. Such a value may be the register's initial value.
-fn first_unwritten_value(history: &History) -> Option<Value> {
+fn first_value_seen_before_write(history: &History) -> Option<Value> {
     let mut written_values = HashSet::default();
     for operation in history.iter() {
         let [_, value] = operation.value.as_seq()? else {

@@ -64,7 +64,7 @@ pub(super) fn check<M: Sequential>(
     for (object, attempts) in attempts.iter().enumerate() {
         let object_steps = match model.steps(attempts) {
             Ok(object_steps) => object_steps,
-            Err(unknown) => return unknown,
+            Err(unknown_result) => return unknown_result,
         };
         let object_steps = object_steps.into_iter();
         // Drop the reads that got no response, because they neither change nor reveal the state.

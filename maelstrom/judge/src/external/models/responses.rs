@@ -201,17 +201,21 @@ impl ResponseMeanings {
             .iter()
             .zip(&meanings.classifiers)
         {
-            let may_find_nil = function.role == Role::Cas && meanings.cas_may_return_nil;
+            let nil_may_be_data = function.role == Role::Cas && meanings.cas_may_return_nil;
             meanings.unknown_response_hint = meanings
                 .unknown_response_hint
                 .take()
-                .or_else(|| classifier.unknown_response_hint(transcript, may_find_nil));
+                .or_else(|| classifier.unknown_response_hint(transcript, nil_may_be_data));
             if options.strict {
                 meanings
                     .cli_options
                     .extend(classifier.cli_options(transcript));
             }
-            notes.extend(classifier.assumed_success_note().filter(|_| !may_find_nil));
+            notes.extend(
+                classifier
+                    .assumed_success_note()
+                    .filter(|_| !nil_may_be_data),
+            );
             notes.extend(
                 classifier
                     .error_note(transcript)

@@ -83,9 +83,9 @@ pub(super) fn check_linearizability(attempts: &[Attempt]) -> CheckResult {
     let mut ids_by_value: BTreeMap<&Value, ElementId> = BTreeMap::new();
     let mut adds: Vec<Vec<&Attempt>> = Vec::new();
     for add in attempts_of("add") {
-        let next = adds.len() as ElementId;
-        let id = *ids_by_value.entry(&add.argument).or_insert(next);
-        if id == next {
+        let next_id = adds.len() as ElementId;
+        let id = *ids_by_value.entry(&add.argument).or_insert(next_id);
+        if id == next_id {
             adds.push(Vec::new());
         }
         adds[id as usize].push(add);
@@ -204,14 +204,14 @@ fn assign_layers<'h>(
 
 fn incomparable_reads_result(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> CheckResult {
     let describe_read = |read: &Read<'_>| read.attempt.describe();
-    let mut operations = vec![first.attempt.returned, second.attempt.returned];
-    operations.sort_unstable();
+    let mut completion_indexes = vec![first.attempt.returned, second.attempt.returned];
+    completion_indexes.sort_unstable();
     let text = format!(
         "two reads contradict each other: each shows an element that the other misses, such as {missing}\n  {}\n  {}",
         describe_read(first),
         describe_read(second)
     );
-    CheckResult::invalid("incomparable-reads", text, operations)
+    CheckResult::invalid("incomparable-reads", text, completion_indexes)
 }
 
 /// Checks that the order of the layers agrees with real time: an operation must not end before an
@@ -223,8 +223,8 @@ fn check_real_time_order(operations: Vec<LayeredOperation<'_>>) -> CheckResult {
     // Linearize each operation as early as possible: as soon as it has begun and all lower layers
     // have taken effect. Each entry is `(linearization time, layer, index of the invocation)`.
     let mut linearization_points = Vec::with_capacity(operations.len());
-    for layer in operations.chunk_by(|a, b| a.layer == b.layer) {
-        for operation in layer {
+    for layer_operations in operations.chunk_by(|a, b| a.layer == b.layer) {
+        for operation in layer_operations {
             if let Some(last_to_start) = last_to_start
                 .filter(|last_to_start| start_of(last_to_start) > operation.attempt.returned)
             {
@@ -236,7 +236,9 @@ fn check_real_time_order(operations: Vec<LayeredOperation<'_>>) -> CheckResult {
                 start_of(operation),
             ));
         }
-        let first_occurrences = layer.iter().filter(|operation| !operation.is_repeated_add);
+        let first_occurrences = layer_operations
+            .iter()
+            .filter(|operation| !operation.is_repeated_add);
         last_to_start = first_occurrences
             .chain(last_to_start)
             .max_by_key(|operation| start_of(operation));

@@ -112,11 +112,11 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         };
         let is_outermost = |position: usize| {
             let element = &elements[position];
-            let first_pushed = first_except(&by_push_end[starts[1]..], position);
-            let last_popped = first_except(&by_pop_start[starts[2]..], position);
-            first_pushed
+            let first_other_pushed = first_except(&by_push_end[starts[1]..], position);
+            let last_other_popped = first_except(&by_pop_start[starts[2]..], position);
+            first_other_pushed
                 .is_none_or(|other| element.addition.invoked < elements[other].present_from())
-                && last_popped.is_none_or(|other| {
+                && last_other_popped.is_none_or(|other| {
                     // An element that is never popped can stay at the bottom.
                     element.removal.is_none()
                         || element.absent_from() > elements[other].present_until()

@@ -145,22 +145,22 @@ fn detect_wrapping(
     // Queries (such as reads) and lock operations need no argument. If such an operation has an
     // argument anyway, that argument can only be a wrapper. `has_single_value` means that the
     // history holds only the operation's result, and no argument.
-    let is_query = |pair: &OperationPair<'_>| matches!(pair.role, Role::Query | Role::Lock);
-    let is_query_with_argument =
-        |pair: &OperationPair<'_>| is_query(pair) && !pair.invocation.has_single_value;
+    let is_query_or_lock = |pair: &OperationPair<'_>| matches!(pair.role, Role::Query | Role::Lock);
+    let has_unneeded_argument =
+        |pair: &OperationPair<'_>| is_query_or_lock(pair) && !pair.invocation.has_single_value;
     let is_empty = |cell| cells.as_seq(cell).is_some_and(<[Cell]>::is_empty);
     if pairs().all(|pair| {
         cells.as_seq(pair.invocation.value).is_some()
-            && is_query(&pair) == is_empty(pair.invocation.value)
+            && is_query_or_lock(&pair) == is_empty(pair.invocation.value)
     }) {
         return pairs()
-            .any(|pair| is_query_with_argument(&pair))
+            .any(|pair| has_unneeded_argument(&pair))
             .then_some((Wrapping::List, false));
     }
     // Skip the operations for which the history holds only a result. A result need not be wrapped.
     let arguments = || {
         pairs()
-            .filter(|pair| is_query_with_argument(pair) || !is_query(pair))
+            .filter(|pair| has_unneeded_argument(pair) || !is_query_or_lock(pair))
             .map(|pair| pair.invocation.value)
     };
     if !arguments().all(|argument| as_map_value(argument, cells).is_some()) {
@@ -180,8 +180,8 @@ fn detect_wrapping(
             .unwrap_value(map, false, transcript)
             .is_some_and(|content| !content.is_nil())
     });
-    let has_query_with_argument = pairs().any(|pair| is_query_with_argument(&pair));
-    let wrapping_and_keys = if has_keys || (has_value_field && has_query_with_argument) {
+    let found_unneeded_argument = pairs().any(|pair| has_unneeded_argument(&pair));
+    let wrapping_and_keys = if has_keys || (has_value_field && found_unneeded_argument) {
         (Wrapping::Fields, has_keys)
     } else if !has_value_field
         && maps().all(|map| {
@@ -196,11 +196,11 @@ fn detect_wrapping(
     };
     let first = maps().next()?;
     if wrapping_and_keys.1 && options.keys == Some(Keys::None) {
-        return has_query_with_argument
+        return found_unneeded_argument
             .then_some((wrapping_and_keys.0, false))
             .filter(|_| has_value_field);
     }
-    if !has_query_with_argument {
+    if !found_unneeded_argument {
         notes.push(format!(
             "values such as {first} were read as keys with values; if there is one object, use --keys none"
         ));

@@ -132,7 +132,7 @@ impl OutcomeSignal {
                 OutcomeSignal::Status(AnswerKind::Failure | AnswerKind::Empty)
             )
         });
-        let is_unknown = |(signal, value): &(OutcomeSignal, Value)| match signal {
+        let needs_declaration = |(signal, value): &(OutcomeSignal, Value)| match signal {
             OutcomeSignal::UnknownFlagOrStatus => true,
             OutcomeSignal::UnknownError => {
                 !is_rejected
@@ -140,7 +140,10 @@ impl OutcomeSignal {
             }
             _ => false,
         };
-        signals.into_iter().find(is_unknown).map(|(_, value)| value)
+        signals
+            .into_iter()
+            .find(needs_declaration)
+            .map(|(_, value)| value)
     }
 
     /// Returns the first unrecognized error that makes its operation indeterminate. Skips errors

@@ -33,23 +33,23 @@ impl CliOption {
     /// Returns a `--field` option, which declares what one of the file's fields means. For example,
     /// `--field time=ts` says that the field named `ts` holds the time. Returns `None` if `--field`
     /// cannot express `meaning`.
-    pub(super) fn for_field(name: &str, field: Field, rank: Rank) -> Option<CliOption> {
-        let (meaning, _) = FIELD_MEANINGS
+    pub(super) fn for_field(name: &str, meaning: Field, rank: Rank) -> Option<CliOption> {
+        let (meaning_name, _) = FIELD_MEANINGS
             .iter()
-            .find(|(_, candidate)| *candidate == field)?;
-        let is_argument = field == Field::Value && rank == Rank::Argument;
-        let is_jepsen_name = *meaning == name || name == "exception";
+            .find(|(_, candidate)| *candidate == meaning)?;
+        let is_argument = meaning == Field::Value && rank == Rank::Argument;
+        let is_jepsen_name = *meaning_name == name || name == "exception";
         Some(CliOption {
             option: format_option(
                 "field",
                 if is_argument {
                     ARGUMENT_MEANING
                 } else {
-                    meaning
+                    meaning_name
                 },
                 name,
             ),
-            is_inferred: !is_jepsen_name && field != Field::Ignored,
+            is_inferred: !is_jepsen_name && meaning != Field::Ignored,
             rank,
         })
     }

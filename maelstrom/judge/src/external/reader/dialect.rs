@@ -151,16 +151,16 @@ impl Dialect {
     /// Returns an error if the meaning does not exist, or the field already has a meaning.
     pub fn set_field(&mut self, meaning: &str, name: &str) -> Result<()> {
         let name = without_colon(name);
-        if let Some((operation, role)) = meaning.rsplit_once(':') {
-            let role = parse_meaning(
+        if let Some((operation, meaning_name)) = meaning.rsplit_once(':') {
+            let field = parse_meaning(
                 &[("status", Field::Status), ("answer", Field::Answer)],
-                role,
+                meaning_name,
             )?;
             ensure!(
                 self.answer_field_meaning(operation).is_none(),
                 "{name:?} has two meanings"
             );
-            self.answer_fields.push((operation.to_owned(), role));
+            self.answer_fields.push((operation.to_owned(), field));
             self.record_declared_option(format_option("field", meaning, name));
             return Ok(());
         }

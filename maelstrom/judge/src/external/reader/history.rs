@@ -70,7 +70,7 @@ impl Transcript {
                 value = with_steps_renamed(value, &self.dialect);
             }
             if self.is_json || self.has_nonstandard_steps {
-                value = with_keywords(&f, value, has_numeric_keys);
+                value = with_edn_types_restored(&f, value, has_numeric_keys);
             }
             let mut operation = self.operation(entry, f, value);
             for field in self.extra_fields(entry) {
@@ -203,7 +203,7 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
 /// Restores the EDN types that JSON lacks. This applies to `txn`, `send` and `poll` operations,
 /// whose `value` is a list of steps. The name of each step becomes a lowercase keyword. If
 /// `has_numeric_keys` is true, the keys of maps become numbers.
-fn with_keywords(f: &str, value: Value, has_numeric_keys: bool) -> Value {
+fn with_edn_types_restored(f: &str, value: Value, has_numeric_keys: bool) -> Value {
     let step_list_functions = ["txn", "send", "poll"];
     let Some(steps) = value.as_seq().filter(|_| {
         step_list_functions

@@ -99,9 +99,9 @@ impl Transcript {
         use Field::{Condition, Error, Failure, Found, Indeterminate, Status, Success};
         // In Jepsen's format, the `type` field gives the outcome, and an error field only adds
         // detail.
-        let are_errors_informational = self.is_jepsen_format();
+        let errors_only_add_detail = self.is_jepsen_format();
         if self.has_any_field(&[Status, Success, Condition, Failure, Indeterminate, Found])
-            || (self.has_any_field(&[Error]) && !are_errors_informational)
+            || (self.has_any_field(&[Error]) && !errors_only_add_detail)
         {
             // `signals` maps each value of these fields to the outcome that the value indicates.
             let signals = self.infer_signals();

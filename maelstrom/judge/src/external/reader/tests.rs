@@ -227,7 +227,7 @@ fn result_field_does_not_replace_existing_value() {
 }
 
 #[test]
-fn omitted_processes_are_inferred_from_open_invocations() {
+fn omitted_processes_are_inferred_from_pending_invocations() {
     let text = "{:type :invoke, :f :write, :value 5} {:type :invoke, :f :read, :value nil}
                 {:type :invoke, :f :write, :value 6} {:type :ok, :f :write, :value 6}
                 {:type :ok, :f :read, :value 5} {:type :ok, :f :write, :value 5}";
@@ -286,8 +286,8 @@ fn concatenated_process_logs_are_merged_by_time() {
     let entry = |process, kind, time| {
         format!("{{:process {process} :type {kind} :f :read :time {time}}}\n")
     };
-    let first = [entry(0, ":invoke", 10), entry(0, ":ok", 30)].concat();
-    let second = [entry(1, ":invoke", 20), entry(1, ":ok", 40)].concat();
+    let first_log = [entry(0, ":invoke", 10), entry(0, ":ok", 30)].concat();
+    let overlapping_log = [entry(1, ":invoke", 20), entry(1, ":ok", 40)].concat();
     let processes = |text: &str| -> String {
         read(text)
             .unwrap()
@@ -295,9 +295,12 @@ fn concatenated_process_logs_are_merged_by_time() {
             .map(|op| op.process.to_string())
             .collect()
     };
-    assert_eq!(processes(&[first.clone(), second].concat()), "0101");
-    let later = [entry(1, ":invoke", 50), entry(1, ":ok", 60)].concat();
-    assert_eq!(processes(&[first, later].concat()), "0011");
+    assert_eq!(
+        processes(&[first_log.clone(), overlapping_log].concat()),
+        "0101"
+    );
+    let later_log = [entry(1, ":invoke", 50), entry(1, ":ok", 60)].concat();
+    assert_eq!(processes(&[first_log, later_log].concat()), "0011");
 }
 
 #[test]
@@ -341,15 +344,16 @@ fn with_keys_uses_key_field_or_default_key() {
         let history = crate::notation::history(text).with_keys()?;
         Some(Value::vector(history.iter().map(|op| op.value.clone())).to_string())
     };
-    let register =
+    let text_without_keys =
         "0 invoke write 1\n0 ok write 1\n1 invoke cas [1 2]\n0 invoke read nil\n0 ok read 2";
     assert_eq!(
-        keyed_values(register).unwrap(),
+        keyed_values(text_without_keys).unwrap(),
         "[[:register 1] [:register 1] [:register [1 2]] [:register nil] [:register 2]]"
     );
-    let fields = "0 invoke put 1 :key \"x\"\n0 ok put nil\n1 invoke get nil :key \"y\"";
+    let text_with_key_fields =
+        "0 invoke put 1 :key \"x\"\n0 ok put nil\n1 invoke get nil :key \"y\"";
     assert_eq!(
-        keyed_values(fields).unwrap(),
+        keyed_values(text_with_key_fields).unwrap(),
         r#"[["x" 1] ["x" nil] ["y" nil]]"#
     );
     // `with_keys` returns `None` if the values already are `[key value]` pairs, or if the history

@@ -85,16 +85,17 @@ impl RawTime {
             value => value.as_name(),
         };
         let text = text.unwrap_or_default().trim();
-        let number = |text: &str| {
+        let parse_number = |text: &str| {
             let integer = value.as_int().or(text.parse().ok()).map(Number::Integer);
             let float = value.as_number().or(text.parse().ok());
             integer.or(float.filter(|x| !x.is_nan()).map(Number::Float))
         };
-        if let Some(number) = number(text) {
+        if let Some(number) = parse_number(text) {
             return Some(RawTime { number, unit });
         }
-        let (digits, unit) = text.split_at(text.trim_end_matches(char::is_alphabetic).len());
-        if let (Some(number), unit @ Some(_)) = (number(digits.trim()), look_up(&TIME_UNITS, unit))
+        let (digits, unit_name) = text.split_at(text.trim_end_matches(char::is_alphabetic).len());
+        if let (Some(number), unit @ Some(_)) =
+            (parse_number(digits.trim()), look_up(&TIME_UNITS, unit_name))
         {
             return Some(RawTime { number, unit });
         }

@@ -81,7 +81,7 @@ fn decode(code: &[u8]) -> Option<Instruction> {
     };
     let operand_length = match operands {
         Operands::Immediate(size) => size,
-        Operands::ModRm(size) => address_length(operand_bytes)? + size,
+        Operands::ModRm(size) => addressing_byte_count(operand_bytes)? + size,
     };
     let atomic = match (map, opcode) {
         (1, 0xb0 | 0xb1) if prefixes.contains(&LOCK_PREFIX) => Some(Atomic::CompareAndSwap),
@@ -141,7 +141,7 @@ fn two_byte_operands(opcode: u8) -> Operands {
 
 /// Returns the number of addressing bytes at the start of `code`. They consist of the ModR/M byte, an optional SIB byte
 /// and an optional displacement.
-fn address_length(code: &[u8]) -> Option<usize> {
+fn addressing_byte_count(code: &[u8]) -> Option<usize> {
     let mod_rm = *code.first()?;
     let mode = mod_rm >> 6;
     let has_sib = mode != 3 && mod_rm & 7 == 4;

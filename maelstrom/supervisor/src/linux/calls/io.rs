@@ -48,7 +48,7 @@ impl Guest {
         {
             return Ok(Outcome::PROCEED);
         }
-        self.await_file(id, call, file, PollFlags::IN)
+        self.handle_unready_descriptor(id, call, file, PollFlags::IN)
     }
 
     /// Handles the `FIONREAD` ioctl. A program may call it in a busy loop to wait for input, so the supervisor treats
@@ -95,7 +95,7 @@ impl Guest {
             return self.write_in_chunks(id, file, &guest_buffers(tracee, call, arguments)?);
         }
         if file.poll(PollFlags::OUT)?.is_empty() {
-            return self.await_file(id, call, file, PollFlags::OUT);
+            return self.handle_unready_descriptor(id, call, file, PollFlags::OUT);
         }
         Ok(Outcome::PROCEED)
     }
@@ -146,7 +146,7 @@ impl Guest {
     }
 
     /// Handles a read or write when the descriptor is not ready. A blocking call waits for `events`.
-    fn await_file(
+    fn handle_unready_descriptor(
         &mut self,
         id: Id,
         call: Sysno,

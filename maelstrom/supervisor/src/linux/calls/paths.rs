@@ -203,7 +203,8 @@ impl Guest {
             match call {
                 _ if result != 0 => {}
                 Sysno::mkdirat | Sysno::mknodat | Sysno::symlinkat => {
-                    self.has_created_real_files |= !mounts.record_creation(&path, now);
+                    let is_in_mounted_directory = mounts.record_creation(&path, now);
+                    self.has_created_real_files |= !is_in_mounted_directory;
                 }
                 Sysno::truncate => mounts.record_write(Inode::from(&path.metadata()?), now),
                 _ => drop(mounts.record_entry_change(&path, now)),

@@ -127,7 +127,7 @@ impl Guest {
         let resume = Resume::FinishSelect { end };
         self.await_files(id, timeout, |guest| {
             let files = guest
-                .select_entries(id)?
+                .read_select_entries(id)?
                 .into_iter()
                 // Some events, such as a hang-up in the exception set, do not make a descriptor ready. Skip a
                 // descriptor with such an event, because the event would end every wait immediately.
@@ -151,10 +151,10 @@ impl Guest {
         if let Some(end) = end {
             self.write_remaining_timeout(id, end);
         }
-        let mut sets = [(); 3].map(|()| vec![0u8; set_size(nfds)]);
+        let mut sets = [(); 3].map(|()| vec![0u8; fd_set_bytes(nfds)]);
         let mut count = 0;
         for SelectEntry { set, fd, .. } in self
-            .select_entries(id)?
+            .read_select_entries(id)?
             .into_iter()
             .filter(SelectEntry::is_ready)
         {
@@ -194,14 +194,14 @@ impl Guest {
         let _ = tracee.write_words(timeout, words);
     }
 
-    fn select_entries(&self, id: Id) -> Result<Vec<SelectEntry>, Abort> {
+    fn read_select_entries(&self, id: Id) -> Result<Vec<SelectEntry>, Abort> {
         let (tracee, [nfds, read, write, except, ..]) = self.tracee_and_arguments(id);
         let mut entries = Vec::new();
         for (set, address) in [read, write, except].into_iter().enumerate() {
             if address == 0 {
                 continue;
             }
-            let mut bits = vec![0; set_size(nfds)];
+            let mut bits = vec![0; fd_set_bytes(nfds)];
             tracee.read(address, &mut bits)?;
             for fd in 0..(nfds as u32 as usize).min(MAX_FILES) {
                 if bits[fd / 8] >> (fd % 8) & 1 == 1 {
@@ -248,7 +248,7 @@ impl Guest {
 }
 
 /// Returns the size in bytes of a `select` set with `nfds` descriptors.
-fn set_size(nfds: u64) -> usize {
+fn fd_set_bytes(nfds: u64) -> usize {
     (nfds as u32 as usize).min(MAX_FILES).div_ceil(64) * 8
 }
 

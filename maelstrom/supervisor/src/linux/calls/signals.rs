@@ -202,7 +202,7 @@ impl Guest {
         let awaited_signals = read_mask(tracee, set)?.ok_or(Abort::Errno(libc::EFAULT))?;
         if SignalMasks::read(tracee).is_none_or(|masks| masks.pending & awaited_signals == 0) {
             let deadline =
-                read_timespec(tracee, timeout)?.map(|length| self.clock.deadline_after(length));
+                read_timespec(tracee, timeout)?.map(|duration| self.clock.deadline_after(duration));
             let wait = Wait::new(Event::Signals(awaited_signals), Resume::Retry)
                 .until(deadline, Resume::error(libc::EAGAIN));
             return self.block_thread(id, wait);

@@ -118,8 +118,8 @@ impl Guest {
             let lateness = (now - self.clock.time_of(deadline)).as_nanos();
             let interval = timer.interval.as_nanos();
             // Schedule the next expiration. A one-shot timer has a zero interval, so `checked_rem` returns `None`.
-            if let Some(period_offset) = lateness.checked_rem(interval) {
-                let next = timer.interval - Duration::from_nanos(period_offset as u64);
+            if let Some(nanos_into_period) = lateness.checked_rem(interval) {
+                let next = timer.interval - Duration::from_nanos(nanos_into_period as u64);
                 timer.deadline = Some(Deadline::Virtual(now + next));
             }
             let count = 1 + lateness.checked_div(interval).unwrap_or(0) as u64;
@@ -216,7 +216,7 @@ impl Guest {
     }
 
     pub(super) fn create_posix_timer(&mut self, id: Id) -> HandlerResult {
-        let (tracee, [clock, event, result_address, ..]) = self.tracee_and_arguments(id);
+        let (tracee, [clock, sigevent_address, result_address, ..]) = self.tracee_and_arguments(id);
         let (process, clock) = (self.thread(id).process, clock as i32);
         let mut timer_id = 0;
         while self
@@ -231,10 +231,10 @@ impl Guest {
             || clock == libc::CLOCK_THREAD_CPUTIME_ID;
         let action = if counts_cpu_time {
             Action::Nothing
-        } else if event == 0 {
+        } else if sigevent_address == 0 {
             signal_action(libc::SIGALRM, timer_id, timer_id as u64, None)
         } else {
-            let [value, signal_and_method, thread] = tracee.read_words(event)?;
+            let [value, signal_and_method, thread] = tracee.read_words(sigevent_address)?;
             let signal = signal_and_method as i32;
             match (signal_and_method >> 32) as i32 {
                 libc::SIGEV_NONE => Action::Nothing,
@@ -356,12 +356,12 @@ impl Guest {
     }
 }
 
-fn signal_action(signal: i32, timer: i32, value: u64, thread: Option<Id>) -> Action {
+fn signal_action(signal: i32, timer_id: i32, value: u64, thread: Option<Id>) -> Action {
     let mut info = SignalInfo::default();
     info[0] = signal;
     info[SIGNAL_CODE_INDEX] = libc::SI_TIMER;
     // For a timer signal, the sender field (`si_pid`) holds the timer's ID (`si_timerid`).
-    info[SIGNAL_SENDER_INDEX] = timer;
+    info[SIGNAL_SENDER_INDEX] = timer_id;
     info[SIGNAL_VALUE_INDEX] = value as i32;
     info[SIGNAL_VALUE_INDEX + 1] = (value >> 32) as i32;
     Action::Signal { info, thread }

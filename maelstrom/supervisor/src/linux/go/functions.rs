@@ -81,13 +81,13 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
     // code starts, or 0 if that address was not recorded. Field 4 is the offset of the function names. Field 8 is the
     // offset of an array with one entry per function.
     let (count, recorded_start) = (header_field(1)?, header_field(3)? as u64);
-    let (names, function_index) = (
+    let (names, function_entries) = (
         table.get(header_field(4)?..)?,
         table.get(header_field(8)?..)?,
     );
     // Each entry holds two 4-byte words: the offset of the function's code and the offset of its metadata. The second
     // word of the metadata is the offset of the function's name.
-    let word_at = |offset| usize::try_from(i32_at(function_index, offset)?).ok();
+    let word_at = |offset| usize::try_from(i32_at(function_entries, offset)?).ok();
     let function_at = |number: usize| {
         let name = names.get(word_at(word_at(8 * number + 4)? + 4)?..)?;
         let name = CStr::from_bytes_until_nul(name).ok()?;

@@ -28,7 +28,7 @@ use crate::platform::thread::{Abort, Id};
 /// guest is a single Go process and reads its input only through `os.Stdin`.
 pub struct Poller {
     /// The function that creates `os.Stdin`.
-    open_function: Function,
+    stdin_constructor: Function,
     /// The function that `os.Stdin` calls to read from its descriptor.
     read_function: Function,
     stage: Stage,
@@ -43,7 +43,7 @@ enum Stage {
     /// `os.Stdin` does not exist yet.
     Starting,
     /// `os.Stdin` exists, but the program has not read from it yet.
-    Opened,
+    Created,
     /// The program has started to read through `os.Stdin`.
     Reading,
 }
@@ -52,10 +52,10 @@ impl Poller {
     /// Returns the initial state for a newly started program, or `None` if the optimization does not apply to that
     /// program.
     pub fn new(tracee: Tracee) -> Option<Poller> {
-        let [open_function, read_function] =
+        let [stdin_constructor, read_function] =
             Function::find(tracee, ["os.init", "internal/poll.(*FD).Read"])?;
         Some(Poller {
-            open_function,
+            stdin_constructor,
             read_function,
             stage: Stage::Starting,
             epoll: None,
@@ -67,7 +67,7 @@ impl Poller {
     /// `os.Stdin` until the first read from standard input. The supervisor has to check that this read goes through
     /// `os.Stdin`.
     pub fn must_trace_all_calls(&self) -> bool {
-        matches!(self.stage, Stage::Opened)
+        matches!(self.stage, Stage::Created)
     }
 }
 
@@ -86,33 +86,34 @@ impl Guest {
         let thread = &self.threads[&id];
         let (tracee, is_busy) = (thread.tracee, thread.is_in_busy_loop());
         // In the comparisons below, 0 is the descriptor of standard input.
-        let [first, second, third, ..] = registers.arguments();
-        let accesses_flags = matches!(second as i32, libc::F_GETFL | libc::F_SETFL);
+        let [arg0, arg1, arg2, ..] = registers.arguments();
+        let accesses_flags = matches!(arg1 as i32, libc::F_GETFL | libc::F_SETFL);
         let could_see_flag = match (call, poller.stage) {
-            (Sysno::fcntl, Stage::Starting) if first == 0 && accesses_flags => {
-                let is_opening = poller.open_function.is_on_call_stack(tracee, registers);
-                if is_opening {
-                    poller.stage = Stage::Opened;
+            (Sysno::fcntl, Stage::Starting) if arg0 == 0 && accesses_flags => {
+                let is_creating_stdin =
+                    poller.stdin_constructor.is_on_call_stack(tracee, registers);
+                if is_creating_stdin {
+                    poller.stage = Stage::Created;
                     self.set_stdin_blocking(id, false)?;
                 }
-                !is_opening
+                !is_creating_stdin
             }
-            (Sysno::fcntl, _) if first == 0 && accesses_flags => {
-                !poller.open_function.is_on_call_stack(tracee, registers)
+            (Sysno::fcntl, _) if arg0 == 0 && accesses_flags => {
+                !poller.stdin_constructor.is_on_call_stack(tracee, registers)
             }
-            (Sysno::epoll_ctl, Stage::Opened) if third == 0 => {
-                poller.epoll = Some(first);
+            (Sysno::epoll_ctl, Stage::Created) if arg2 == 0 => {
+                poller.epoll = Some(arg0);
                 false
             }
-            (Sysno::read, Stage::Opened) if first == 0 => {
-                let is_polled = poller.read_function.is_on_call_stack(tracee, registers);
-                if is_polled {
+            (Sysno::read, Stage::Created) if arg0 == 0 => {
+                let is_through_os_stdin = poller.read_function.is_on_call_stack(tracee, registers);
+                if is_through_os_stdin {
                     poller.stage = Stage::Reading;
                 }
-                !is_polled
+                !is_through_os_stdin
             }
-            (Sysno::readv, _) => first == 0,
-            (Sysno::clone, _) => first as i32 & libc::CLONE_THREAD == 0,
+            (Sysno::readv, _) => arg0 == 0,
+            (Sysno::clone, _) => arg0 as i32 & libc::CLONE_THREAD == 0,
             (Sysno::execve | Sysno::execveat, _) => true,
             _ => false,
         };
@@ -160,7 +161,7 @@ impl Guest {
         // program may want to register the descriptor itself. Otherwise leave the descriptor in the set, because a
         // goroutine may be waiting for input.
         if let Some(Poller {
-            stage: Stage::Opened,
+            stage: Stage::Created,
             epoll: Some(epoll),
             ..
         }) = poller

@@ -36,7 +36,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     cycles.sort_by_key(|(_, dependencies)| {
         (
             dependencies.len(),
-            fractured_read_writer(dependencies).is_none(),
+            writer_in_fractured_read(dependencies).is_none(),
         )
     });
     let anomalies = cycles
@@ -100,7 +100,7 @@ fn describe_dependency(dependency: &Dependency, first: &str, second: &str) -> [S
 
 /// If the cycle is a fractured read, returns the index of the writing transaction. In a fractured read, one transaction
 /// sees only some of another transaction's writes.
-fn fractured_read_writer(dependencies: &[Dependency]) -> Option<usize> {
+fn writer_in_fractured_read(dependencies: &[Dependency]) -> Option<usize> {
     match [
         dependencies.first()?.relation,
         dependencies.get(1)?.relation,
@@ -131,7 +131,7 @@ impl<'a> Cycle<'a> {
                 format!("{order}, but T{count} comes before T1"),
             );
         };
-        if let Some(writer) = fractured_read_writer(dependencies) {
+        if let Some(writer) = writer_in_fractured_read(dependencies) {
             let (seen_dependency, missed_dependency, reader) =
                 (&dependencies[writer], &dependencies[1 - writer], 1 - writer);
             // For example, "n1 exposed", or "client 3 saw" if the node is unknown.

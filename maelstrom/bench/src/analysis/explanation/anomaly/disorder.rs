@@ -33,9 +33,9 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
             .iter()
             .filter(move |contradiction| contradiction.flaw == flaw)
     };
-    let mut keys = BTreeSet::new();
-    let disordered_keys =
-        with_flaw(Flaw::Disordered).filter(|contradiction| keys.insert(contradiction.key.clone()));
+    let mut seen_keys = BTreeSet::new();
+    let disordered_keys = with_flaw(Flaw::Disordered)
+        .filter(|contradiction| seen_keys.insert(contradiction.key.clone()));
     let disordered_keys = disordered_keys.take(KEYS_MAX);
     let mut examples: Vec<Anomaly<'a>> = disordered_keys
         .filter_map(|contradiction| describe_order_conflict(records, contradiction))

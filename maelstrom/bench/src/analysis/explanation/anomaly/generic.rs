@@ -109,8 +109,8 @@ pub(in crate::analysis::explanation) fn first_operations<'a>(
     for fault in records.faults.iter().take(EVENTS_MAX / 2) {
         draft.add_fault(fault, None);
     }
-    let remaining_events = EVENTS_MAX - draft.events.len();
-    for (invocation, _) in records.history.pairs().take(remaining_events) {
+    let remaining_event_count = EVENTS_MAX - draft.events.len();
+    for (invocation, _) in records.history.pairs().take(remaining_event_count) {
         draft.add_operation(invocation, Tone::Plain);
     }
     draft
@@ -174,10 +174,10 @@ fn leader_reply(records: &Records<'_>, operation: &Operation) -> Option<[String;
 /// Describes two nodes that were leaders in the same term.
 fn describe_two_leaders<'a>(
     records: &Records<'_>,
-    replies: &[&'a Operation],
+    invocations: &[&'a Operation],
 ) -> Option<Conflict<'a>> {
-    let operations = *replies.first_chunk()?;
-    let [first, second] = operations.map(|reply| leader_reply(records, reply));
+    let operations = *invocations.first_chunk()?;
+    let [first, second] = operations.map(|operation| leader_reply(records, operation));
     let ([a, leader_of_a, term], [b, leader_of_b, _]) = (first?, second?);
     let detail = match (a == b, a == leader_of_a && b == leader_of_b) {
         (true, _) => format!("{a} reported first one and then the other"),
@@ -240,10 +240,10 @@ fn describe_split_brain<'a>(
 /// Describes a node that reported a lower term than before.
 fn describe_term_regression<'a>(
     records: &Records<'_>,
-    replies: &[&'a Operation],
+    invocations: &[&'a Operation],
 ) -> Option<Conflict<'a>> {
-    let operations = *replies.first_chunk()?;
-    let [old, new] = operations.map(|reply| leader_reply(records, reply));
+    let operations = *invocations.first_chunk()?;
+    let [old, new] = operations.map(|operation| leader_reply(records, operation));
     let ([node, _, old_term], [_, _, new_term]) = (old?, new?);
     let claim = format!("{node} went back from term {old_term} to term {new_term}");
     Some(Conflict {

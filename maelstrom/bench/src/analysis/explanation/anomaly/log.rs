@@ -47,9 +47,9 @@ const COLLISIONS_MAX: usize = 8;
 /// example describes one offset collision.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut contradictions = records.contradictions.iter();
-    let inconsistency =
+    let offset_anomaly =
         contradictions.find(|contradiction| contradiction.anomaly == INCONSISTENT_OFFSETS);
-    let keys = inconsistency.iter().flat_map(|_| sent_keys(records));
+    let keys = offset_anomaly.iter().flat_map(|_| sent_keys(records));
     let collisions = keys.flat_map(|key| {
         let mut last_send_by_offset = BTreeMap::new();
         let sends = LogView::all_for_key(records, key)
@@ -156,7 +156,8 @@ fn describe_in_grid<'a>(
     let failed_send = affected.find_failed_send(key);
     // Besides the grid, the explanation has a list of events, one per operation. Each row stores the index of its
     // event. A failed send is event 0 but has no row, so in that case the first row refers to event 1.
-    let rows = shown_views.iter().zip(failed_send.iter().len()..);
+    let first_row_event = usize::from(failed_send.is_some());
+    let rows = shown_views.iter().zip(first_row_event..);
     let rows = rows.map(|(view, event)| GridRow {
         event,
         name: if view.is_send {
@@ -251,10 +252,11 @@ impl<'a> AffectedMessages<'a> {
         let polls = views.iter();
         let polls = polls.filter(|view| !view.is_send && self.contradiction.anomaly == "unseen");
         let furthest_poll = polls.max_by_key(|view| view.offset_range().1);
-        let (proof, others): (Vec<_>, Vec<_>) = views.iter().partition(|view| is_in_proof(view));
+        let (proof_views, others): (Vec<_>, Vec<_>) =
+            views.iter().partition(|view| is_in_proof(view));
         let others = others.into_iter().filter(|view| is_relevant(view));
         let mut shown_views: Vec<&LogView<'_>> = Vec::new();
-        for view in proof.into_iter().chain(others).chain(furthest_poll) {
+        for view in proof_views.into_iter().chain(others).chain(furthest_poll) {
             // Skip a poll if it has the same messages as a previously selected view.
             let is_redundant = shown_views
                 .iter()
@@ -361,22 +363,22 @@ impl<'a> AffectedMessages<'a> {
             .unwrap_or_default();
         let messages = list(contradiction.values.iter().map(Value::to_prose));
         let offsets = list(self.offsets.iter().map(i64::to_string));
-        let operations_of = |is_send: bool| -> Vec<&Operation> {
+        let shown_operations = |is_send: bool| -> Vec<&Operation> {
             let views = shown_views.iter().filter(|view| view.is_send == is_send);
             views.map(|view| view.operation).collect()
         };
-        let (sends, polls) = (operations_of(true), operations_of(false));
+        let (sends, polls) = (shown_operations(true), shown_operations(false));
         // Builds the subject and verb of a sentence about the sends. If the grid shows no send, it uses the polls
         // instead. The result names the nodes that served the operations, as in "n0 assigned" (`verbs[0]`). If those
         // nodes are unknown, it names the clients, as in "client 3 got" (`verbs[1]`).
-        let describe_senders = |verbs: [&str; 2]| {
+        let phrase_for_sends = |verbs: [&str; 2]| {
             records.subject_and_verb(if sends.is_empty() { &polls } else { &sends }, verbs)
         };
         // Blame only the last operation of the proof. The other polls in the grid are there for comparison, and may be
         // correct.
         let last_operation =
             records.operations(contradiction.operations.last().copied().as_slice());
-        let describe_pollers = |verbs| records.subject_and_verb(&last_operation, verbs);
+        let phrase_for_last_poll = |verbs| records.subject_and_verb(&last_operation, verbs);
         let (noun, pronoun) = if contradiction.values.len() == 1 {
             ("message", "it")
         } else {
@@ -384,7 +386,7 @@ impl<'a> AffectedMessages<'a> {
         };
         let message = format!("{noun} {messages} of key {key}");
         let describe_acknowledgment = || {
-            let acknowledgment_phrase = describe_senders([
+            let acknowledgment_phrase = phrase_for_sends([
                 &format!("had acknowledged {pronoun}"),
                 &format!("had {pronoun} acknowledged"),
             ]);
@@ -405,7 +407,7 @@ impl<'a> AffectedMessages<'a> {
                     .first()
                     .map(Value::to_prose)
                     .unwrap_or_default();
-                let poll_phrase = describe_pollers(["never returned", "never polled"]);
+                let poll_phrase = phrase_for_last_poll(["never returned", "never polled"]);
                 let detail = "it was acknowledged, and other polls returned it".to_owned();
                 (
                     format!("{poll_phrase} message {first_message} of key {key}"),
@@ -424,14 +426,14 @@ impl<'a> AffectedMessages<'a> {
                 )
             }
             INCONSISTENT_OFFSETS => {
-                let assignment_phrase = describe_senders(["assigned", "got"]);
+                let assignment_phrase = phrase_for_sends(["assigned", "got"]);
                 let claim =
                     format!("{assignment_phrase} offset {offsets} of key {key} more than once");
                 (claim, format!("messages {messages}"))
             }
             "duplicate" => (format!("{message} has several offsets"), offsets),
             "poll-skip" | "int-poll-skip" => {
-                let skip_phrase = describe_pollers(["skipped", "missed"]);
+                let skip_phrase = phrase_for_last_poll(["skipped", "missed"]);
                 let claim = format!("{skip_phrase} messages of key {key} in a poll");
                 (claim, format!("the gap is next to messages {messages}"))
             }
@@ -440,14 +442,14 @@ impl<'a> AffectedMessages<'a> {
                 (
                     format!(
                         "{} messages of key {key} out of order",
-                        describe_pollers(["returned", "polled"])
+                        phrase_for_last_poll(["returned", "polled"])
                     ),
                     detail,
                 )
             }
             "nonmonotonic-send" | "int-nonmonotonic-send" => {
                 let detail = format!("a client sent messages {messages} in this order");
-                let assignment_phrase = describe_senders(["assigned", "got"]);
+                let assignment_phrase = phrase_for_sends(["assigned", "got"]);
                 (
                     format!("{assignment_phrase} decreasing offsets for key {key}"),
                     detail,
@@ -456,7 +458,7 @@ impl<'a> AffectedMessages<'a> {
             _ => {
                 let detail = "its send had failed, or had not begun".to_owned();
                 (
-                    format!("{} {message}", describe_pollers(["returned", "polled"])),
+                    format!("{} {message}", phrase_for_last_poll(["returned", "polled"])),
                     detail,
                 )
             }

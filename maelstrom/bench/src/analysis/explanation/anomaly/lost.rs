@@ -19,15 +19,15 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     };
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(MAX_LOST_ELEMENTS) {
-        let set_reads = records.recent_set_reads(&lost.element);
+        let recent_reads = records.recent_set_reads(&lost.element);
         // Make an example for every node whose last read lacks the element, because the loss is easier to explain at
         // some nodes than at others. For example, suppose that n1 should have forwarded the element to n2, but the
         // message to n1 was dropped. Both nodes lack the element, but n1 is closer to the cause.
         let mut seen_nodes = BTreeSet::new();
         // The reads are sorted from newest to oldest, so this keeps each node's last read.
-        let last_reads = set_reads
+        let last_reads = recent_reads
             .iter()
-            .filter(|set_read| seen_nodes.insert(&set_read.node));
+            .filter(|recent_read| seen_nodes.insert(&recent_read.node));
         // Ignore reads that began before the element was known to exist. `lost.known` is the history index at which the
         // element was first acknowledged or returned by a read.
         let reads_without_element = last_reads.filter(|last_read| {
@@ -44,7 +44,9 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         examples.extend(reads.into_iter().filter_map(|read| {
             let node = records.node(read);
             // For contrast, find the latest read that did contain the element. Prefer a read on the same node.
-            let reads_with_element = set_reads.iter().filter(|set_read| set_read.has_element);
+            let reads_with_element = recent_reads
+                .iter()
+                .filter(|recent_read| recent_read.has_element);
             let contrasting_read = reads_with_element
                 .max_by_key(|candidate| (candidate.node == node, candidate.read.index));
             build_example(

@@ -162,7 +162,7 @@ impl<'a> Register<'a> {
                     value: call.access.written?,
                 })
             });
-        let witness = pattern.witness.map(|witness| {
+        let witness_event = pattern.witness.map(|witness| {
             let event = draft.add_operation(witness.invocation, Tone::Established);
             let value = witness.value_after().unwrap_or(&Value::Nil).to_prose();
             let label = format!("has {value}");
@@ -172,8 +172,8 @@ impl<'a> Register<'a> {
             event
         });
         let wrong_event = draft.add_operation(invalid_call.invocation, Tone::Wrong);
-        if let Some(witness) = witness {
-            draft.set_contradiction(witness, wrong_event);
+        if let Some(witness_event) = witness_event {
+            draft.set_contradiction(witness_event, wrong_event);
         }
         Anomaly {
             detail: pattern.detail.map(str::to_owned),

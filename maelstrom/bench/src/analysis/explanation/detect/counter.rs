@@ -189,7 +189,8 @@ impl WrongRead<'_> {
                 if change == 0 {
                     continue;
                 }
-                let matching_adds = self.adds_before(&table.rows[write.request], change);
+                let matching_adds =
+                    self.adds_received_by_sender(&table.rows[write.request], change);
                 let add = matching_adds.clone().last()?.index;
                 let earlier_writes = writes_by_node_and_amount
                     .entry((write.node, change))
@@ -212,7 +213,7 @@ impl WrongRead<'_> {
 
     /// Returns the additions that a node had received from clients by the time it sent `message`. Includes only the
     /// additions whose amount equals `value`.
-    fn adds_before(
+    fn adds_received_by_sender(
         &self,
         message: &MessageRow,
         value: i128,
@@ -263,7 +264,7 @@ impl WrongRead<'_> {
 
     /// Returns whether the wrong read equals the reading node's own additions plus all deltas that had arrived by then.
     /// A delta that the network duplicated counts twice.
-    fn read_includes_every_copy(&self, deltas: &[Delta]) -> bool {
+    fn read_equals_own_sum_plus_deltas(&self, deltas: &[Delta]) -> bool {
         let received_amounts = deltas.iter().map(|delta| {
             let message = &self.records.table.rows[delta.row];
             let copies =
@@ -287,7 +288,7 @@ impl WrongRead<'_> {
             .iter()
             .filter(|delta| self.has_arrived(delta))
             .collect();
-        if !self.read_includes_every_copy(deltas) {
+        if !self.read_equals_own_sum_plus_deltas(deltas) {
             return None;
         }
         let mut candidates = arrived_deltas
@@ -310,7 +311,7 @@ impl WrongRead<'_> {
             //
             // If no client added this amount, the message may carry the sum of a batch of additions. It then counts as
             // a retransmission only if the network dropped the acknowledgement of an identical earlier message.
-            let add_count = self.adds_before(message, amount).count();
+            let add_count = self.adds_received_by_sender(message, amount).count();
             let earlier_rows = arrived_deltas[..position]
                 .iter()
                 .filter(|other_delta| other_delta.amount == amount)
@@ -346,7 +347,7 @@ impl WrongRead<'_> {
         // With retries, the same addition can be dropped several times, so `dropped_sum` may exceed `deficit`.
         let explains_deficit = dropped_sum == deficit
             || (dropped_sum.signum() == deficit.signum() && dropped_sum.abs() > deficit.abs());
-        (self.read_includes_every_copy(deltas) && explains_deficit).then(|| {
+        (self.read_equals_own_sum_plus_deltas(deltas) && explains_deficit).then(|| {
             Cause::AdditionsDropped {
                 amount: example.amount,
                 message: example.row,

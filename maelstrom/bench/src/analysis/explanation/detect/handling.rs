@@ -50,7 +50,7 @@ pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> O
         .or(records.request_row(operation))?;
     let table = records.table;
     let reply_row = table.rows[request].answer?;
-    let has_waited = rows_sent_while_handling(table, request, reply_row).any(|row| {
+    let has_consulted_server = rows_sent_while_handling(table, request, reply_row).any(|row| {
         let outgoing = &table.rows[row];
         table.rows[row + 1..reply_row].iter().any(|incoming| {
             let arrived_before_reply = incoming
@@ -59,7 +59,7 @@ pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> O
             [incoming.src, incoming.dest] == [outgoing.dest, outgoing.src] && arrived_before_reply
         })
     });
-    (!has_waited).then_some(execution)
+    (!has_consulted_server).then_some(execution)
 }
 
 /// Returns where and when an operation was executed. If its request was forwarded, the last node to receive the request

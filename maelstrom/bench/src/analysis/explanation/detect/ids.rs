@@ -12,7 +12,7 @@ use crate::history::{Kind, Operation};
 
 /// If IDs are timestamps, the offset between an ID and the time of its reply is nearly constant. The offset must vary
 /// by less than the run's duration divided by this number.
-const OFFSET_TOLERANCE_DENOMINATOR: i128 = 8;
+const OFFSET_TOLERANCE_DIVISOR: i128 = 8;
 
 /// The years 2001 to 2100, in nanoseconds since the Unix epoch. IDs count as timestamps only if they lie in this range.
 /// This rules out a counter that keeps pace with the clock only because requests arrive at a steady rate.
@@ -20,7 +20,7 @@ const PLAUSIBLE_TIMESTAMPS: Range<i128> = 978_307_200_000_000_000..4_102_444_800
 
 /// Two sequences of IDs are considered the same if they share a prefix of this length. A shorter prefix could match by
 /// chance.
-const COMMON_PREFIX_MIN: usize = 3;
+const MIN_COMMON_PREFIX_LEN: usize = 3;
 
 /// Above this magnitude, a double cannot represent every integer. IDs of at least this magnitude count as *large*.
 const EXACT_INTEGER_MAX: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
@@ -53,7 +53,7 @@ pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
     let (_, unit) = UNITS.into_iter().find(|(unit_nanos, _)| {
         let clock_offsets = || ids.iter().map(|(id, at_nanos)| id * unit_nanos - at_nanos);
         let spread = clock_offsets().max().unwrap_or(0) - clock_offsets().min().unwrap_or(0);
-        spread * OFFSET_TOLERANCE_DENOMINATOR < run_nanos
+        spread * OFFSET_TOLERANCE_DIVISOR < run_nanos
             && PLAUSIBLE_TIMESTAMPS.contains(&(ids[0].0 * unit_nanos))
     })?;
     Some(Cause::TimestampIds { unit })
@@ -69,12 +69,12 @@ pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> O
         .map(|op| &op.value)
         .filter(|id| as_large_number(id).is_some())
         .collect();
-    let is_double = |id: &&Value| {
+    let looks_like_double = |id: &&Value| {
         !id.is_integer()
             || as_large_number(id).is_some_and(|double| id.to_prose() == double.to_string())
     };
     // Require at least two distinct large IDs. A single large ID may be a constant that happens to look rounded.
-    (ids.len() > 1 && ids.iter().all(is_double)).then_some(Cause::RoundedIds)
+    (ids.len() > 1 && ids.iter().all(looks_like_double)).then_some(Cause::RoundedIds)
 }
 
 /// Detects that a node forgot its earlier IDs when it restarted. `operations` are the two operations that returned the
@@ -112,13 +112,13 @@ pub(super) fn detect_same_sequence(
     let [prefix, other_prefix] = nodes.each_ref().map(|node| {
         let node_completions = ok_completions(records).filter(|op| records.node(op) == *node);
         node_completions
-            .take(COMMON_PREFIX_MIN)
+            .take(MIN_COMMON_PREFIX_LEN)
             .map(|op| op.value.clone())
             .collect::<Vec<Value>>()
     });
     // A node that keeps returning one constant does not generate a sequence.
     let is_sequence =
-        prefix.len() == COMMON_PREFIX_MIN && prefix.windows(2).all(|pair| pair[0] != pair[1]);
+        prefix.len() == MIN_COMMON_PREFIX_LEN && prefix.windows(2).all(|pair| pair[0] != pair[1]);
     (nodes[0] != nodes[1] && is_sequence && prefix == other_prefix)
         .then_some(Cause::SameIdSequence { prefix })
 }

@@ -20,11 +20,11 @@ use crate::trace::{EndpointRole, MessageTable, role};
 /// How many messages are inspected to guess which fields hold the counts.
 const SAMPLED_MESSAGES: usize = 40;
 /// The maximum number of message formats to try. A format specifies which fields of a message hold the counts.
-const FORMATS_MAX: usize = 12;
+const MAX_FORMATS: usize = 12;
 
 /// The sum in a message is compared with this many of the sender's most recent states. The latest state alone is not
 /// enough, because the sender's sum may change before Eddy records the message as sent.
-const RECENT_STATES_MAX: usize = 4;
+const MAX_RECENT_STATES: usize = 4;
 
 /// A *mismatch* is a message whose sum matches none of the sender's recent states. A format is accepted only if fewer
 /// than 1 in this many messages are mismatches.
@@ -164,7 +164,7 @@ impl<'a> CounterTrace<'a> {
     fn candidate_formats(&self) -> Vec<Format> {
         let sample = self.bodies.values().take(SAMPLED_MESSAGES);
         let formats: BTreeSet<Format> = sample.flat_map(Format::all_matching).collect();
-        formats.into_iter().take(FORMATS_MAX).collect()
+        formats.into_iter().take(MAX_FORMATS).collect()
     }
 
     /// Returns the sum of the additions in `included`.
@@ -227,7 +227,7 @@ fn replay_with_rule(
             }
             (CounterEvent::Sent, Some(Some(counts))) => {
                 let states = states.get(&message.src).map_or(&[][..], Vec::as_slice);
-                let mut recent_states = states.iter().rev().take(RECENT_STATES_MAX);
+                let mut recent_states = states.iter().rev().take(MAX_RECENT_STATES);
                 match recent_states.find(|state| sum(&state.counts) == sum(&counts)) {
                     Some(state) => drop(in_flight.insert(row, state.included.clone())),
                     None => mismatch_count += 1,
@@ -246,14 +246,14 @@ fn replay_with_rule(
                     *own_count = rule.merge(*own_count, count);
                 }
                 let sender_adds = in_flight.remove(&row).unwrap_or_default();
-                let was_correct = trace.correct_sum(&state.included) == before
+                let were_inputs_correct = trace.correct_sum(&state.included) == before
                     && trace.correct_sum(&sender_adds) == received;
                 for (node, count) in sender_adds {
                     let included = state.included.entry(node).or_default();
                     *included = count.max(*included);
                 }
                 let (after, correct) = (sum(&state.counts), trace.correct_sum(&state.included));
-                if wrong_merge.is_none() && was_correct && after != correct {
+                if wrong_merge.is_none() && were_inputs_correct && after != correct {
                     let adds = trace
                         .included_adds(&state.included)
                         .map(|(add, _)| add.index)
@@ -297,14 +297,14 @@ mod tests {
 
     /// Explains a small run, and returns the explanation's headline. In the run, `n0` adds 3 and `n1` adds 4. Then `n0`
     /// sends `n1` a message with the fields in `message`. Finally, a client's read at `n1` returns `read_value`.
-    fn headline(message: &str, read: i64) -> String {
+    fn headline(message: &str, read_value: i64) -> String {
         let history = format!(
             "0 invoke add 3\n0 ok add 3\n1 invoke add 4\n1 ok add 4\n\
-             1 invoke read nil :final? true\n1 ok read {read} :final? true"
+             1 invoke read nil :final? true\n1 ok read {read_value} :final? true"
         );
         let message = format!(r#"[25000,3,"n0","n1",null,{{"type":"state",{message}}}]"#);
         let answer = format!(
-            r#"[41000,5,"n1","c1",null,{{"type":"read_ok","value":{read},"in_reply_to":2}}]"#
+            r#"[41000,5,"n1","c1",null,{{"type":"read_ok","value":{read_value},"in_reply_to":2}}]"#
         );
         // A sent message is `[time, ID, sender, receiver, operation index, body]`, and its delivery is `[time, ID]`.
         let log = [
@@ -338,8 +338,8 @@ mod tests {
 
     #[test]
     fn merge_is_not_blamed_if_no_rule_explains_the_read() {
-        for (message, read) in [(r#""sum":3"#, 5), (r#""counts":{"n0":3}"#, 4)] {
-            let headline = headline(message, read);
+        for (message, read_value) in [(r#""sum":3"#, 5), (r#""counts":{"n0":3}"#, 4)] {
+            let headline = headline(message, read_value);
             assert!(!headline.contains("received"), "{headline}");
         }
     }

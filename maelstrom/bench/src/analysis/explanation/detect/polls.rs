@@ -71,7 +71,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
 
 /// Returns two offsets for each poll of `key`: the offset that it requested, and the first offset that it returned.
 fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec<PollStart> {
-    let start = |poll: &LogView<'_>| {
+    let start_of = |poll: &LogView<'_>| {
         let request = records
             .table
             .data(&records.table.rows[records.request_row(poll.operation)?]);
@@ -85,7 +85,7 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
     views
         .iter()
         .filter(|view| !view.is_send)
-        .filter_map(start)
+        .filter_map(start_of)
         .collect()
 }
 
@@ -94,7 +94,7 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
 fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
     let other_keys = sent_keys(records).into_iter().filter(|other| *other != key);
     // Consider a poll only if some message was sent at the offset that the poll requested.
-    let polls_of_existing_offsets = |key: &Value| {
+    let polls_requesting_existing_offsets = |key: &Value| {
         let views = LogView::all_for_key(records, key);
         let mut starts = poll_starts(records, key, &views);
         starts.retain(|poll| {
@@ -108,7 +108,7 @@ fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option
         .into_iter()
         .chain(other_keys)
         .take(MAX_KEYS)
-        .flat_map(polls_of_existing_offsets)
+        .flat_map(polls_requesting_existing_offsets)
         .collect();
     let requested_offsets: BTreeSet<(&Value, i64)> = polls
         .iter()

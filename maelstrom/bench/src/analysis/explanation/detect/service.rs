@@ -45,9 +45,9 @@ pub(super) struct Overwrite<'a> {
 impl Overwrite<'_> {
     /// Returns whether `a` and `b` are the two client operations that caused `lost_write` and `write`, in either order.
     pub fn involves_both(&self, records: &Records<'_>, [a, b]: [&Operation; 2]) -> bool {
-        let belong_to =
+        let writes_belong_to =
             |a, b| self.lost_write.belongs_to(records, a) && self.write.belongs_to(records, b);
-        belong_to(a, b) || belong_to(b, a)
+        writes_belong_to(a, b) || writes_belong_to(b, a)
     }
 
     /// Returns whether the overwrite removed an element that `operation` had added to a collection.
@@ -104,13 +104,13 @@ pub(super) fn detect_lost_update(
     let (equal_read, lost_write, read, write) =
         overwrites.min_by_key(|(equal_read, lost_write, read, write)| {
             let first = equal_read.unwrap_or(read);
-            let is_unclear =
+            let has_confusing_values =
                 read.value.is_null() || [&read.value, &lost_write.value].contains(&&write.value);
             let distance = write.request.abs_diff(first.request);
             (
                 equal_read.is_none(),
                 lost_write.node == write.node,
-                is_unclear,
+                has_confusing_values,
                 distance,
             )
         })?;

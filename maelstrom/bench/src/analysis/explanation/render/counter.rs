@@ -14,7 +14,7 @@ use crate::explanation::records::to_history_time;
 
 /// The maximum number of additions to show for a wrong merge. If the merge involves more additions than this, the
 /// explanation shows none of them.
-const ADDS_MAX: usize = 4;
+const MAX_ADDITIONS_SHOWN: usize = 4;
 
 /// Describes a node that merged a received count into its own count and got a wrong result.
 pub(super) fn render_wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
@@ -25,7 +25,7 @@ pub(super) fn render_wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String
         correct,
         ..
     } = *merge;
-    if merge.adds.len() <= ADDS_MAX {
+    if merge.adds.len() <= MAX_ADDITIONS_SHOWN {
         for &add in &merge.adds {
             draft.add_operation_by_index(add, Tone::Plain);
         }
@@ -116,10 +116,8 @@ pub(super) fn render_dropped_additions(
     draft.add_message_with_default_text(message, Tone::Wrong, &amount_text, &amount_text);
     draft.add_fault_that_dropped(message);
     let [from, to] = table.ends(message);
-    let text = format!(
-        "{from} sent {to} an addition of {amount}, and {}",
-        table.fate(message)
-    );
+    let why_undelivered = table.fate(message);
+    let text = format!("{from} sent {to} an addition of {amount}, and {why_undelivered}");
     match dropped_count {
         1 => text,
         _ => format!("{text}; {to} counts only what arrived, and {dropped_count} messages did not"),

@@ -143,10 +143,8 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
                 )
             } else {
                 draft.add_fault_that_dropped(message);
-                format!(
-                    "{reply_clause}; {from} had sent it value {value}, but {}",
-                    table.fate(message)
-                )
+                let why_undelivered = table.fate(message);
+                format!("{reply_clause}; {from} had sent it value {value}, but {why_undelivered}")
             }
         }
         Cause::OldValueRestored {
@@ -228,7 +226,8 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             let (kind, [from, to]) = (&table.kinds[message.kind], table.ends(message));
             draft.add_message_with_default_text(message, Tone::Wrong, kind, kind);
             draft.add_fault_that_dropped(message);
-            format!("{from} sent {kind} to {to}, and {}", table.fate(message))
+            let why_undelivered = table.fate(message);
+            format!("{from} sent {kind} to {to}, and {why_undelivered}")
         }
         Cause::DependsOnFault { fault } => {
             let fault = &records.faults[*fault];

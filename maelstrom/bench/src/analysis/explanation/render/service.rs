@@ -15,7 +15,7 @@ use crate::explanation::cause::Row;
 use crate::explanation::draft::Draft;
 
 /// An explanation quotes a value only if the value has at most this many characters.
-const VALUE_CHARS_MAX: usize = 16;
+const MAX_QUOTED_VALUE_CHARS: usize = 16;
 
 /// A summary of an *access*: one read or write that a node sent to a service.
 struct AccessSummary<'a> {
@@ -47,7 +47,7 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSumm
     let summary = AccessSummary {
         node,
         service,
-        value: (value.chars().count() <= VALUE_CHARS_MAX).then_some(value),
+        value: (value.chars().count() <= MAX_QUOTED_VALUE_CHARS).then_some(value),
     };
     let value = summary.value_or("its state");
     let (row, text) = if access.is_read {

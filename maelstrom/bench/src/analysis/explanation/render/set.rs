@@ -29,17 +29,17 @@ pub(super) fn render(
         missing.read.time,
     );
     let add_path = |draft: &mut Draft<'_>, rows: &[Row]| {
-        let add_event = draft.add_operation(missing.add, Tone::Plain);
+        let addition_event = draft.add_operation(missing.add, Tone::Plain);
         mark_membership(
             draft,
-            add_event,
+            addition_event,
             &records.node(missing.add),
             Tone::Established,
             &value,
         );
-        add_messages(draft, rows, &value).unwrap_or(add_event)
+        add_messages(draft, rows, &value).unwrap_or(addition_event)
     };
-    let (verb, text) = match cause {
+    let (verb, reason) = match cause {
         Cause::ArrivedLate { path, received_at } => {
             add_path(draft, &path.rows);
             (
@@ -57,29 +57,35 @@ pub(super) fn render(
         } => {
             add_path(draft, &path.rows);
             let kill = &records.faults[*kill];
+            let killed_at = kill.from;
             // `add_fault` expects a sender and a receiver. A kill involves only one node, so pass that node twice.
             draft.add_fault(kill, Some([&node, &node]));
-            draft.close_spans(&node, kill.from);
+            draft.close_spans(&node, killed_at);
             (
                 "lost",
                 format!(
                     "it was killed {} after it had received the value",
-                    format_duration(kill.from - *received_at)
+                    format_duration(killed_at - *received_at)
                 ),
             )
         }
         Cause::SetReplaced { path, message } => {
             add_path(draft, &path.rows);
-            let (message, set) = (&table.rows[*message], format!("a set without {value}"));
+            let (message, payload) = (&table.rows[*message], format!("a set without {value}"));
             draft.close_spans(
                 &node,
                 to_history_time(message.received_us.unwrap_or_default()),
             );
-            draft.add_message_with_default_text(message, Tone::Wrong, &format!("no {value}"), &set);
-            let [from, _] = table.ends(message);
+            draft.add_message_with_default_text(
+                message,
+                Tone::Wrong,
+                &format!("no {value}"),
+                &payload,
+            );
+            let [sender, _] = table.ends(message);
             (
                 "lost",
-                format!("it received {set} from {from}, and replaced its own set with it"),
+                format!("it received {payload} from {sender}, and replaced its own set with it"),
             )
         }
         Cause::Discarded {
@@ -89,17 +95,17 @@ pub(super) fn render(
         } => {
             add_path(draft, &path.rows);
             draft.close_spans(&node, read_at);
-            let text = match path.rows.last() {
+            let reason = match path.rows.last() {
                 None => "it had acknowledged it to a client".to_owned(),
                 Some(&row) => {
-                    let [from, _] = table.ends(&table.rows[row]);
+                    let [sender, _] = table.ends(&table.rows[row]);
                     format!(
-                        "it had received the value from {from} at {:.3} s",
+                        "it had received the value from {sender} at {:.3} s",
                         received_at.as_secs_f64()
                     )
                 }
             };
-            (if *was_read { "lost" } else { "never returned" }, text)
+            (if *was_read { "lost" } else { "never returned" }, reason)
         }
         Cause::NotForwarded {
             path,
@@ -131,10 +137,10 @@ pub(super) fn render(
             let last_attempt = &table.rows[*attempts.last()?];
             let [sender, _] = table.ends(last_attempt);
             if let Some(fault) = draft.add_fault_that_dropped(last_attempt)
-                && let Some(repair) = fault.repair.filter(|_| fault.to < read_at)
+                && let Some(repair_index) = fault.repair.filter(|_| fault.to < read_at)
             {
                 let text = format!("the fault ended, and no node sent {value} to {node} again.");
-                let event = draft.add_event(fault.to, sender, text, Record::Fault(repair));
+                let event = draft.add_event(fault.to, sender, text, Record::Fault(repair_index));
                 draft.mark_on_lane(
                     event,
                     Shape::Note,
@@ -152,7 +158,7 @@ pub(super) fn render(
         _ => return None,
     };
     anomaly.claim = format!("{node} {verb} the value {value}");
-    Some(text)
+    Some(reason)
 }
 
 /// Draws a bar in the node's lane of the diagram, starting at `event`. If `tone` is `Established`, the bar's label says

@@ -100,11 +100,11 @@ fn overwritten_addition_of_zero_is_not_blamed() {
 
 #[test]
 fn lost_update_within_one_node_is_detected() {
-    let cause = |last| {
+    let cause = |second_write| {
         explain_with_messages(
             &GCounter,
             &two_adds_history([3, 4], "1"),
-            &race_messages("n0", ["0", "3", last]),
+            &race_messages("n0", ["0", "3", second_write]),
         )
         .cause
     };
@@ -117,11 +117,11 @@ fn lost_update_within_one_node_is_detected() {
 
 #[test]
 fn lost_element_is_blamed_on_an_overwrite() {
-    let cause = |last| {
+    let cause = |second_write| {
         explain_with_messages(
             &GSet,
             &two_adds_history([3, 4], "[4]"),
-            &race_messages("n1", ["[]", "[3]", last]),
+            &race_messages("n1", ["[]", "[3]", second_write]),
         )
         .cause
     };
@@ -176,7 +176,7 @@ fn duplicate_addition_is_blamed_only_if_it_accounts_for_the_wrong_sum() {
         25 n0 n2 plus "by": 3
         40 c2 n2 read"#;
     let cause =
-        |read| explain_with_messages(&GCounter, &two_adds_history([3, 4], read), messages).cause;
+        |sum| explain_with_messages(&GCounter, &two_adds_history([3, 4], sum), messages).cause;
     assert_eq!(
         cause("10").unwrap(),
         "n0 sent an addition of 3 twice, and n2 counted both copies"
@@ -185,7 +185,7 @@ fn duplicate_addition_is_blamed_only_if_it_accounts_for_the_wrong_sum() {
 }
 
 #[test]
-fn peer_that_exchanged_messages_is_blamed_instead_of_the_topology_neighbor() {
+fn blame_follows_actual_traffic_instead_of_the_topology() {
     let history = "
         1 invoke broadcast 7
         1 ok broadcast 7
@@ -282,9 +282,9 @@ fn explanation_of_a_non_atomic_cas_omits_a_long_overwritten_value() {
 
 #[test]
 fn lost_value_is_blamed_on_a_node_that_replaced_its_set() {
-    let headline = |first_read: &str, sent_set: &str| {
+    let headline = |first_read_completion: &str, sent_set: &str| {
         let history = format!(
-            "0 invoke add 7\n0 ok add 7\n1 invoke add 8\n1 ok add 8\n0 invoke read nil\n0 {first_read}\n\
+            "0 invoke add 7\n0 ok add 7\n1 invoke add 8\n1 ok add 8\n0 invoke read nil\n0 {first_read_completion}\n\
              0 invoke read nil :final? true\n0 ok read [8] :final? true"
         );
         let messages = format!(
@@ -323,8 +323,8 @@ fn stale_service_read_explains_a_low_sum_but_not_a_high_sum() {
         40 c2 n2 read
         41 n2 seq-kv read "key": 0
         42 seq-kv n2 error "code": 20"#;
-    let cause = |read| {
-        explain_with_messages(&GCounter, &two_adds_history([3, 4], read), messages)
+    let cause = |sum| {
+        explain_with_messages(&GCounter, &two_adds_history([3, 4], sum), messages)
             .cause
             .unwrap_or_default()
     };
@@ -342,9 +342,8 @@ fn dropped_addition_explains_a_low_sum_but_not_a_high_sum() {
         x 1 n0 n2 plus "by": 3
         11 n1 n2 plus "by": 4
         40 c2 n2 read"#;
-    let cause = |read| {
-        explain_with_messages(&GCounter, &two_adds_history([3, 4], read), messages).cause_name
-    };
+    let cause =
+        |sum| explain_with_messages(&GCounter, &two_adds_history([3, 4], sum), messages).cause_name;
     assert_eq!(cause("4"), Some("additions-dropped"));
     assert_eq!(cause("10"), None);
 }
@@ -398,7 +397,7 @@ fn stale_read_is_blamed_on_the_serving_node() {
 }
 
 #[test]
-fn off_by_one_is_blamed_only_if_every_poll_skips_an_offset() {
+fn off_by_one_error_is_blamed_only_if_every_poll_skips_an_offset() {
     let history = r#"
         0 invoke send [[:send "k" 5]]
         0 ok send [[:send "k" [0 5]]]

@@ -10,7 +10,7 @@ use crate::workload::{Kafka, LinKv, TxnListAppend};
 /// Node n1 forwards a write to n0, and then tells the client that the write failed. That error is premature if n0 has
 /// not replied yet. It is justified if n0 has rejected the write.
 #[test]
-fn premature_error_is_detected_unless_the_write_was_rejected() {
+fn error_for_a_forwarded_write_is_blamed_only_if_premature() {
     let history = "
         1 invoke write [3 7]
         1 fail write [3 7]
@@ -60,7 +60,7 @@ fn stale_read_is_blamed_on_replying_from_local_state() {
 /// The first poll skips offset 1. If the send for that offset was still in progress during the poll, the reported cause
 /// is `poll-overtook-send`. Otherwise no cause is named.
 #[test]
-fn poll_gap_is_blamed_on_a_send_only_if_it_was_in_progress() {
+fn poll_gap_is_blamed_on_a_concurrent_send() {
     let cause = |before_poll: &str, after_poll: &str| {
         let history = format!(
             r#"0 invoke send [[:send "k" 5]]

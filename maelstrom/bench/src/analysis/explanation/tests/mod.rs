@@ -198,7 +198,7 @@ fn explanation_without_a_message_log_uses_only_the_history() {
 
 #[test]
 fn explanation_refers_to_clients_if_nodes_are_unknown() {
-    let texts = |workload: &dyn Workload, history: &str| {
+    let headline_and_events = |workload: &dyn Workload, history: &str| {
         let explanation = explain_with_settings(
             &Settings::with_unknown_nodes(workload),
             workload,
@@ -213,7 +213,7 @@ fn explanation_refers_to_clients_if_nodes_are_unknown() {
         [explanation.headline(), events.join(" ")]
     };
     assert_eq!(
-        texts(&Broadcast, LOST_VALUE_HISTORY),
+        headline_and_events(&Broadcast, LOST_VALUE_HISTORY),
         [
             "Client 2 did not read the value 8: it had been acknowledged.",
             "Client 1 sent 8, and it was acknowledged. Client 1 read: 8 is there. Client 2 read: 8 is missing."
@@ -225,7 +225,7 @@ fn explanation_refers_to_clients_if_nodes_are_unknown() {
         1 invoke poll [[:poll]]
         1 ok poll [[:poll {\"k\" [[0 5] [1 5]]}]]";
     assert_eq!(
-        texts(&Kafka, kafka_history),
+        headline_and_events(&Kafka, kafka_history),
         [
             "Message 5 of key k has several offsets: 0 and 1.",
             "Client 0 sent 5 to key k, at offset 0. Client 1 polled key k: offsets 0 to 1, with 5 at offset 0 and 5 at offset 1."
@@ -239,7 +239,7 @@ fn explanation_refers_to_clients_if_nodes_are_unknown() {
         2 invoke read [3 nil]
         2 ok read [3 7]";
     assert_eq!(
-        texts(&LinKv, register_history),
+        headline_and_events(&LinKv, register_history),
         [
             "Client 2 still found value 7 for key 3, 10 ms after value 8 had been written.",
             "Client 0 wrote value 7 to key 3. Client 1 wrote value 8 to key 3. Client 2 read value 7 from key 3."

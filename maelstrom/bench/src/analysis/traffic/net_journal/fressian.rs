@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::Value as Json;
 
 /// The maximum nesting depth. `serde_json` has the same limit.
-const DEPTH_MAX: usize = 128;
+const MAX_DEPTH: usize = 128;
 
 /// The code that ends a list of unknown length.
 const END_OF_LIST: u8 = 0xfd;
@@ -54,8 +54,8 @@ impl<'a> Reader<'a> {
     /// Returns [`Truncated`] if the input ends before the value does. Returns another error if the input is not
     /// Fressian or holds data that JSON cannot represent.
     pub fn read_value(&mut self) -> Result<Json> {
-        if self.depth == DEPTH_MAX {
-            bail!("values are nested more than {DEPTH_MAX} deep");
+        if self.depth == MAX_DEPTH {
+            bail!("values are nested more than {MAX_DEPTH} deep");
         }
         let code = self.read_bytes(1)?[0];
         self.depth += 1;

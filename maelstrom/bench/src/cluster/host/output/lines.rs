@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn unfinished_line_is_kept_until_it_ends() {
+    fn unfinished_line_stays_in_the_buffer_until_taken() {
         let mut buffer = LineBuffer::default();
         assert_eq!(buffer.push(b"a\nbc"), ["a"]);
         assert_eq!(buffer.unfinished(), b"bc");

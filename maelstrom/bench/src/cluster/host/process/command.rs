@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bare_program_name_error_suggests_the_full_path() {
+    fn error_for_a_bare_name_suggests_the_full_path() {
         let error = Command::new(Path::new("sh"), Vec::new())
             .unwrap_err()
             .to_string();
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_program_or_source_file_error_suggests_building() {
+    fn error_says_to_build_if_program_is_missing_or_is_source_code() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("node.go"), "package main").unwrap();
         for (name, advice) in [("node", "build it first"), ("node.go", "Build it")] {

@@ -9,14 +9,14 @@ use rustix::process::{Resource, getrlimit};
 
 /// A run may use only a quarter of the memory limit. The harness needs more memory after the run, to check the history
 /// and render the reports. The allocator also reserves address space that it does not use.
-const ADDRESS_SPACE_DIVISOR: u64 = 4;
+const MEMORY_LIMIT_DIVISOR: u64 = 4;
 
 /// Returns an error if the resident memory of this process exceeds a quarter of the memory limit. Always succeeds if
 /// there is no limit, or if the system has no `/proc`.
 pub(super) fn check_usage() -> Result<()> {
     if let Some(limit) = getrlimit(Resource::As).current
         && let Some(resident) = resident_bytes()
-        && resident > limit / ADDRESS_SPACE_DIVISOR
+        && resident > limit / MEMORY_LIMIT_DIVISOR
     {
         bail!(
             "The run takes {} MiB of memory, and the rest of the limit of {} MiB (ulimit -v) is needed to \

@@ -86,9 +86,9 @@ pub struct ProcessHost {
     /// The receiving end of the wakeup pipe, or `None` if no other thread can wake the host.
     wake_receiver: Option<WakeReceiver>,
     /// The script that kills leftover node processes after the run, or `None` if it could not be started.
-    reaper: Option<Reaper>,
+    cleanup_script: Option<Reaper>,
     /// Whether the host asks the nodes to report their internal state.
-    requests_state_reports: bool,
+    wants_state_reports: bool,
     /// When this flag is set, the run ends as if it were interrupted.
     is_canceled: Arc<AtomicBool>,
 }
@@ -138,8 +138,8 @@ impl ProcessHost {
             is_overloaded: false,
             interrupts: Interrupts::watch()?,
             wake_receiver: None,
-            reaper: Reaper::start(),
-            requests_state_reports: false,
+            cleanup_script: Reaper::start(),
+            wants_state_reports: false,
             is_canceled: Arc::default(),
         })
     }
@@ -152,8 +152,8 @@ impl ProcessHost {
 
     /// Sets whether nodes are asked to report their internal state. The host asks by setting the environment variable
     /// `EDDY_STATE`.
-    pub fn watch_states(mut self, requests_state_reports: bool) -> ProcessHost {
-        self.requests_state_reports = requests_state_reports;
+    pub fn watch_states(mut self, wants_state_reports: bool) -> ProcessHost {
+        self.wants_state_reports = wants_state_reports;
         self
     }
 
@@ -332,8 +332,8 @@ impl ProcessHost {
         };
         self.outputs.end_stderr(index, self.now());
         let report = self.outputs.exit_report(index, status, process.exit_hint());
-        if let Some(reaper) = &mut self.reaper {
-            reaper.remove(process.process_group());
+        if let Some(script) = &mut self.cleanup_script {
+            script.remove(process.process_group());
         }
         self.events.push_back(Event::Exited {
             node: index,
@@ -343,11 +343,11 @@ impl ProcessHost {
 
     /// Reaps each process in `killed_processes` that has exited, and removes it from the list.
     fn reap_killed_processes(&mut self) {
-        let reaper = &mut self.reaper;
+        let cleanup_script = &mut self.cleanup_script;
         self.killed_processes.retain_mut(|process| {
             let is_alive = matches!(process.child.try_wait(), Ok(None));
-            if !is_alive && let Some(reaper) = reaper {
-                reaper.remove(process.process_group());
+            if !is_alive && let Some(script) = cleanup_script {
+                script.remove(process.process_group());
             }
             is_alive
         });
@@ -380,11 +380,11 @@ impl Host for ProcessHost {
         let process = Process::spawn(
             &self.command,
             &node.data_dir,
-            self.requests_state_reports,
-            self.reaper.as_ref(),
+            self.wants_state_reports,
+            self.cleanup_script.as_ref(),
         )?;
-        if let Some(reaper) = &mut self.reaper {
-            reaper.add(process.process_group());
+        if let Some(script) = &mut self.cleanup_script {
+            script.add(process.process_group());
         }
         node.process = Some(process);
         Ok(())

@@ -334,13 +334,13 @@ impl Host for SimulatedHost {
             inbound,
             outbound: Box::new(outbound),
         };
-        let (origin, offset) = (self.origin, self.clock_offsets_ms[node].clone());
+        let (origin, clock_offset_ms) = (self.origin, self.clock_offsets_ms[node].clone());
         let (name, verbose) = (self.names[node].clone(), self.verbose);
         let pending_log_lines = self.pending_log_lines.clone();
         // Give the node a simulated wall clock, a random seed and a log.
         let seams = Seams {
             wall_clock: Rc::new(move || {
-                let (true_time, offset_ms) = (EPOCH + origin.elapsed(), offset.get());
+                let (true_time, offset_ms) = (EPOCH + origin.elapsed(), clock_offset_ms.get());
                 let offset = Duration::from_millis(offset_ms.unsigned_abs());
                 if offset_ms < 0 {
                     true_time.saturating_sub(offset)

@@ -234,10 +234,11 @@ impl Node {
         if let Some(line) = lines.first()
             && let Err(parse_error) = parse_line(line)
         {
+            let truncated_line = cut_off(line, 200);
             bail!(
                 "Node {} floods stdout with lines that are not messages: {parse_error}. One of them is:\n  {}",
                 self.name,
-                cut_off(line, 200)
+                truncated_line
             );
         }
         let cause = format!(

@@ -39,7 +39,7 @@ pub(super) struct Process {
     /// The input lines that have not been written to stdin yet.
     pending_input: Vec<u8>,
     /// The time at which all of `pending_input` will be written to stdin, or `None` if there is no pending input.
-    input_due: Option<Duration>,
+    input_due_at: Option<Duration>,
 }
 
 impl Process {
@@ -50,7 +50,7 @@ impl Process {
             seed,
             start_time,
             pending_input: Vec::new(),
-            input_due: None,
+            input_due_at: None,
         }
     }
 
@@ -61,7 +61,7 @@ impl Process {
         // Derive the delivery delay from a hash of the current time, instead of using a random number generator.
         // Removing one message from a run then leaves the delays of later messages unchanged. This helps the shrinker,
         // which minimizes a failing run by removing parts of it.
-        self.input_due.get_or_insert_with(|| {
+        self.input_due_at.get_or_insert_with(|| {
             let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
             now + Duration::from_micros(1 + hash % MAX_WAKE_DELAY_US)
         });
@@ -78,13 +78,13 @@ impl Process {
         if self.is_paused {
             return None;
         }
-        let wake_times = self.guest.next_wake().into_iter().chain(self.input_due);
+        let wake_times = self.guest.next_wake().into_iter().chain(self.input_due_at);
         wake_times.min().map(|wake| wake.max(self.start_time))
     }
 
     /// Runs the process until all its threads are blocked.
     pub(super) fn run(&mut self, now: Duration) -> Result<(), Error> {
-        if self.input_due.take_if(|due| *due <= now).is_some() {
+        if self.input_due_at.take_if(|due| *due <= now).is_some() {
             self.guest.write_stdin(&self.pending_input);
             self.pending_input.clear();
         }

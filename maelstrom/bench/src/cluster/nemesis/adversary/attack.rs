@@ -101,7 +101,7 @@ pub(crate) struct Attack {
     traffic: TrafficAnalyzer,
     /// The scheduled tasks, ordered by due time and then by the order in which they were scheduled.
     tasks: BTreeMap<(Duration, u64), Task>,
-    task_count: u64,
+    next_task_id: u64,
     now: Duration,
     /// The failover time, once it is known. The adversary's delays scale with this time, so that the attack works
     /// equally well on slow and fast clusters.
@@ -147,7 +147,7 @@ impl Attack {
             moves,
             traffic: TrafficAnalyzer::default(),
             tasks: BTreeMap::new(),
-            task_count: 0,
+            next_task_id: 0,
             now,
             failover_time: None,
             round: Round::setup(),
@@ -298,12 +298,12 @@ impl Attack {
         if self.round.has_late_messages_at_start && self.try_move(Move::LateAtStart) {
             self.deliver_recent_messages(cx);
         }
-        self.wait_for_end_condition();
+        self.schedule_timeout_and_probes();
     }
 
-    fn wait_for_end_condition(&mut self) {
+    fn schedule_timeout_and_probes(&mut self) {
         let timeout = match (self.round.end_condition, self.failover_time) {
-            (EndCondition::Time(length), _) => self.failover_multiple(length),
+            (EndCondition::Time(factor), _) => self.failover_multiple(factor),
             (EndCondition::Acknowledgement, None) => INITIAL_TIMEOUT,
             _ if self.round.stall.is_some() => {
                 self.failover_multiple(ROUND_TIMEOUT_FACTOR + stall::MAX_STALL_FACTOR)
@@ -413,8 +413,9 @@ impl Attack {
     }
 
     fn schedule(&mut self, delay: Duration, task: Task) {
-        self.tasks.insert((self.now + delay, self.task_count), task);
-        self.task_count += 1;
+        self.tasks
+            .insert((self.now + delay, self.next_task_id), task);
+        self.next_task_id += 1;
     }
 
     /// Returns `factor` times the failover time.

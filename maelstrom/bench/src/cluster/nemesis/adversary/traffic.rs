@@ -187,7 +187,7 @@ mod tests {
     use crate::net::EndpointId;
 
     fn send_broadcast(
-        traffic: &mut TrafficAnalyzer,
+        analyzer: &mut TrafficAnalyzer,
         at_secs: u64,
         from: usize,
         body: &str,
@@ -195,7 +195,7 @@ mod tests {
         let [first, second] = [1, 2].map(|offset| {
             let [src, dest] = [from, (from + offset) % 3].map(EndpointId::of_node);
             let message = Message::new(0, src, dest, body.into());
-            traffic.observe(Duration::from_secs(at_secs), &message)
+            analyzer.observe(Duration::from_secs(at_secs), &message)
         });
         assert_eq!(first, Observation::NoBroadcast);
         second
@@ -220,16 +220,16 @@ mod tests {
                 r#"{"type":"peer","msg":{"Type":5}}"#,
             ],
         ] {
-            let traffic = &mut TrafficAnalyzer::default();
-            send_broadcast(traffic, 1, 0, routine);
-            traffic.start_learning();
-            traffic.stop_learning();
+            let analyzer = &mut TrafficAnalyzer::default();
+            send_broadcast(analyzer, 1, 0, routine);
+            analyzer.start_learning();
+            analyzer.stop_learning();
             let observations = [
-                send_broadcast(traffic, 2, 0, without_empty_fields),
-                send_broadcast(traffic, 3, 0, routine),
-                send_broadcast(traffic, 4, 1, non_routine),
-                send_broadcast(traffic, 5, 1, without_empty_fields),
-                send_broadcast(traffic, 6, 1, routine),
+                send_broadcast(analyzer, 2, 0, without_empty_fields),
+                send_broadcast(analyzer, 3, 0, routine),
+                send_broadcast(analyzer, 4, 1, non_routine),
+                send_broadcast(analyzer, 5, 1, without_empty_fields),
+                send_broadcast(analyzer, 6, 1, routine),
             ];
             let takeovers = observations.map(|observation| observation == Observation::Takeover(0));
             assert_eq!(takeovers, [false, false, false, true, false], "{routine}");

@@ -16,17 +16,17 @@ use crate::seed::Seed;
 /// A fake disk that keeps a single file in memory, and holds at most `capacity` bytes.
 #[derive(Clone)]
 struct Disk {
-    text: Rc<RefCell<Vec<u8>>>,
+    contents: Rc<RefCell<Vec<u8>>>,
     capacity: usize,
 }
 
 impl io::Write for Disk {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let mut text = self.text.borrow_mut();
-        if text.len() + bytes.len() > self.capacity {
+        let mut contents = self.contents.borrow_mut();
+        if contents.len() + bytes.len() > self.capacity {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        text.extend_from_slice(bytes);
+        contents.extend_from_slice(bytes);
         Ok(bytes.len())
     }
 
@@ -43,7 +43,7 @@ fn ms(ms: u64) -> Duration {
 /// endpoints `n0`, `n1` and `c0`.
 fn logging_net(capacity: usize) -> (Net, Disk, [EndpointId; 3]) {
     let disk = Disk {
-        text: Rc::default(),
+        contents: Rc::default(),
         capacity,
     };
     // With `Recording::First(0)`, the network stores no events in memory. `keep_messages` turns on the log on disk.
@@ -63,9 +63,9 @@ fn log_records_every_message_event() {
     net.send(ms(6), n0, n1, "1".into());
     while net.next_delivery(ms(16)).is_some() {}
     let blocked = BTreeMap::from([(n1, BTreeSet::from([n0]))]);
-    let cut = net.faults().borrow_mut().cut(blocked);
+    let partition_id = net.faults().borrow_mut().cut(blocked);
     net.send(ms(20), n0, n1, "2".into());
-    net.faults().borrow_mut().remove(cut);
+    net.faults().borrow_mut().remove(partition_id);
     net.faults().borrow_mut().add(LinkFault::Loss(1.0));
     net.send(ms(21), n0, n1, "3".into());
     net.faults().borrow_mut().remove_all();
@@ -76,7 +76,7 @@ fn log_records_every_message_event() {
     net.bring_up(ms(200), n1);
     // Closing the log reports no write error.
     assert!(net.into_journal(ms(5)).close_log().is_none());
-    let text = String::from_utf8(disk.text.take()).unwrap();
+    let text = String::from_utf8(disk.contents.take()).unwrap();
     assert_eq!(
         text,
         r#"{"origin":5000}
@@ -105,7 +105,7 @@ fn full_disk_stops_logging_without_failing_the_run() {
     }
     let error = net.into_journal(ms(0)).close_log().unwrap();
     assert_eq!(error.kind(), io::ErrorKind::StorageFull);
-    assert_eq!(disk.text.borrow().len(), "{\"origin\":0}\n".len());
+    assert_eq!(disk.contents.borrow().len(), "{\"origin\":0}\n".len());
 }
 
 #[test]

@@ -75,15 +75,15 @@ impl Service for NaiveLwwKv {
         let pre_merge_replicas = self.replicas.clone();
         let (mut clock, mut entries) = pre_merge_replicas[serving_replica].clone();
         let (source_clock, source_entries) = pre_merge_replicas[source].clone();
-        let target = &mut self.replicas[destination];
-        target.0 = target.0.max(source_clock);
+        let destination_replica = &mut self.replicas[destination];
+        destination_replica.0 = destination_replica.0.max(source_clock);
         for (key, entry) in source_entries {
-            if target
+            if destination_replica
                 .1
                 .get(&key)
                 .is_none_or(|existing| existing.0 <= entry.0)
             {
-                target.1.insert(key, entry);
+                destination_replica.1.insert(key, entry);
             }
         }
         let values = entries

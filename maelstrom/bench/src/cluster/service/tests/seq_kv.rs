@@ -46,7 +46,7 @@ fn reads_are_monotonic_per_requester() {
             let read = kv
                 .read("n1", "k")
                 .as_u64()
-                .filter(|&code| code != 20)
+                .filter(|&value_or_error| value_or_error != 20)
                 .unwrap_or(0);
             assert!(read >= previous_read, "read {read} after {previous_read}");
             // State N holds the value N.
@@ -82,7 +82,7 @@ fn cas_may_be_evaluated_on_a_stale_state() {
 }
 
 #[test]
-fn cas_failure_on_reevaluation_still_appends_a_state() {
+fn cas_that_fails_on_the_newest_state_still_appends_a_state() {
     let mut rejected_count = 0;
     for seed in 0..100 {
         let mut kv = TestClient::<SeqKv>::new(seed);
@@ -129,7 +129,7 @@ fn no_op_write_can_leave_the_requester_behind() {
 /// uses the newer state that now occupies the same slot. A requester's index can therefore increase, wrap around the
 /// buffer, and lead to an older state than before.
 #[test]
-fn far_behind_requester_can_see_the_store_go_backward() {
+fn requester_that_lags_far_behind_can_see_the_store_go_backward() {
     let last_value = 3 * RETAINED_STATES;
     let mut kv = TestClient::<SeqKv>::new(1);
     for value in 1..=last_value {

@@ -7,7 +7,7 @@ use eddy_judge::notation::{history, value};
 
 const ECHO_HISTORY: &str = "0 invoke echo 1\n0 ok echo {:echo 1}";
 
-fn check_text(text: &str, workload: impl Workload) -> Results {
+fn check_history(text: &str, workload: impl Workload) -> Results {
     let settings = Settings::with_unknown_nodes(&workload);
     super::check(&history(text), &workload, &settings, None)
 }
@@ -37,11 +37,11 @@ fn results_include_every_checker() {
 
 #[test]
 fn overall_verdict_is_the_worst_of_all_checkers() {
-    let unknown_results = check_text("0 invoke add 1\n0 ok add 1", GSet);
+    let unknown_results = check_history("0 invoke add 1\n0 ok add 1", GSet);
     assert_eq!(unknown_results.verdict(), Verdict::Unknown);
     // No operation succeeded, so the `stats` checker reports `Invalid`. That overrides the workload checker's
     // `Unknown`.
-    let invalid_results = check_text("0 invoke add 1\n0 info add 1", GSet);
+    let invalid_results = check_history("0 invoke add 1\n0 info add 1", GSet);
     assert_eq!(invalid_results.workload().verdict(), Verdict::Unknown);
     assert_eq!(invalid_results.verdict(), Verdict::Invalid);
     let text = invalid_results.explanation().unwrap();
@@ -51,7 +51,7 @@ fn overall_verdict_is_the_worst_of_all_checkers() {
     );
     assert!(text.starts_with("stats: no add succeeded"), "{text}");
 
-    let mut results = check_text(ECHO_HISTORY, Echo);
+    let mut results = check_history(ECHO_HISTORY, Echo);
     assert_eq!(results.verdict(), Verdict::Valid);
     results.attach("perf", value("{:valid? :unknown}"));
     assert_eq!(results.verdict(), Verdict::Unknown);
@@ -60,9 +60,9 @@ fn overall_verdict_is_the_worst_of_all_checkers() {
 #[test]
 fn malformed_history_has_unknown_verdict() {
     let well_formed = "0 invoke add 1\n1 invoke add 2\n0 fail add 1\n1 fail add 2";
-    assert_eq!(check_text(well_formed, GSet).verdict(), Verdict::Invalid);
+    assert_eq!(check_history(well_formed, GSet).verdict(), Verdict::Invalid);
     // Turn client 1 into client 0. Client 0 then has two operations pending at once, which is not allowed.
-    let results = check_text(&well_formed.replace('1', "0"), GSet);
+    let results = check_history(&well_formed.replace('1', "0"), GSet);
     assert_eq!(results.verdict(), Verdict::Unknown);
     assert_eq!(results.findings()[0].operations, [1]);
     let text = results.explanation().unwrap();
@@ -73,8 +73,8 @@ fn malformed_history_has_unknown_verdict() {
 }
 
 #[test]
-fn explanation_says_that_the_workload_is_valid_if_only_stats_is_invalid() {
-    let results = check_text("0 invoke cas [0 [1 2]]\n0 fail cas [0 [1 2]]", LinKv);
+fn explanation_mentions_valid_workload_when_stats_checker_alone_fails() {
+    let results = check_history("0 invoke cas [0 [1 2]]\n0 fail cas [0 [1 2]]", LinKv);
     assert_eq!(results.verdict(), Verdict::Invalid);
     let text = results.explanation().unwrap();
     assert!(
@@ -86,7 +86,7 @@ fn explanation_says_that_the_workload_is_valid_if_only_stats_is_invalid() {
 
 #[test]
 fn pretty_printed_results_are_indented() {
-    let text = format!("{:#}", check_text(ECHO_HISTORY, Echo));
+    let text = format!("{:#}", check_history(ECHO_HISTORY, Echo));
     assert!(
         text.ends_with(",\n :workload {:valid? true, :errors ()},\n :valid? true}"),
         "{text}"
@@ -98,8 +98,8 @@ fn pretty_printed_results_are_indented() {
 }
 
 #[test]
-fn checker_error_makes_the_verdict_unknown_only_if_it_is_fatal() {
-    let mut results = check_text("0 invoke txn []\n0 fail txn []", TxnListAppend);
+fn only_a_fatal_checker_error_overrides_an_invalid_verdict() {
+    let mut results = check_history("0 invoke txn []\n0 fail txn []", TxnListAppend);
     // No operation succeeded, so the `stats` checker reports `Invalid`. Only a fatal error overrides that verdict.
     results.workload = Rc::new(CheckerError::new("odd"));
     assert_eq!(results.verdict(), Verdict::Invalid);

@@ -184,12 +184,11 @@ impl Audit {
             && !is_reply_body(body)
         {
             let id = IdField::find(body, &MSG_ID);
-            // A new message shows that its sender is making progress, but a retry does not.
-            if self
+            let delivery_count = self
                 .retries
-                .record_delivery(at, [from, to], id.as_ref(), body)
-                == 1
-            {
+                .record_delivery(at, [from, to], id.as_ref(), body);
+            // A new message shows that its sender is making progress, but a retry does not.
+            if delivery_count == 1 {
                 self.wait_for_graph.record_progress(at, from);
             }
             if let Some(id) = id {

@@ -100,13 +100,13 @@ impl OffsetCheck {
     pub fn new(settings: &Settings) -> OffsetCheck {
         // A single node neither forwards nor replicates commits, so it needs no time for either. In a larger cluster,
         // add two round trips (four times the one-way latency).
-        let allowance = |time: Duration| match settings.nodes.len() {
+        let allowed_time = |time: Duration| match settings.nodes.len() {
             1 => Duration::ZERO,
             _ => time.saturating_add(settings.latency.saturating_mul(4)),
         };
         OffsetCheck {
-            grace_period: allowance(FORWARDING_TIME),
-            reordering_window: allowance(REPLICATION_TIME),
+            grace_period: allowed_time(FORWARDING_TIME),
+            reordering_window: allowed_time(REPLICATION_TIME),
             pending: BTreeMap::new(),
             commits: BTreeMap::new(),
             regressions: BTreeMap::new(),

@@ -18,7 +18,7 @@ pub(super) fn findings(workload: &str, history: &History, settings: &Settings) -
         findings: BTreeMap::new(),
     };
     match workload {
-        "broadcast" | "g-set" => check.check_set(),
+        "broadcast" | "g-set" => check.check_set_reads(),
         "txn-rw-register" | "txn-list-append" => check.check_transactions(),
         _ => {}
     }
@@ -36,7 +36,7 @@ impl<'a> ReadCheck<'a> {
     ///
     /// Only the last read of each client is checked, because checking every read would take quadratic time. Sets only
     /// grow, so a wrong element in an earlier read is also in the last read.
-    fn check_set(&mut self) {
+    fn check_set_reads(&mut self) {
         let clients = || self.history.clients();
         let added_elements: BTreeSet<Cow<'_, Value>> = clients()
             .filter(|op| op.kind == Kind::Invoke && op.f != "read")

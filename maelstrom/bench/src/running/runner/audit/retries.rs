@@ -145,7 +145,7 @@ impl RetryCheck {
             .partition(|((link, _), _)| *link == FROM_CLIENTS);
         let requests: Vec<(Json, u32)> = requests
             .iter()
-            .filter_map(|(_, request)| Some((request.json()?, request.count)))
+            .filter_map(|(_, request)| Some((request.body_json()?, request.count)))
             .collect();
         for ((link, _), deliveries) in messages {
             // Ignore retries to a paused node. The network delivers such retries, but the node cannot reply.
@@ -190,7 +190,7 @@ impl RetryCheck {
 }
 
 impl Deliveries {
-    fn json(&self) -> Option<Json> {
+    fn body_json(&self) -> Option<Json> {
         serde_json::from_str(self.body.as_deref()?).ok()
     }
 
@@ -200,10 +200,10 @@ impl Deliveries {
     ///
     /// `requests` pairs the body of each client request with the number of times that clients sent it.
     fn is_forwarded_request(&self, requests: &[(Json, u32)]) -> bool {
-        let message = self.json().unwrap_or_default();
-        let content = payload(&message, &["msg_id"]);
+        let message = self.body_json().unwrap_or_default();
+        let content = scalars_except(&message, &["msg_id"]);
         let matches_message = |request: &Json| {
-            let mut data = payload(request, &["type", "msg_id"]);
+            let mut data = scalars_except(request, &["type", "msg_id"]);
             // Some requests have no data, for example a request to read a set. Match such a request by its type.
             if data.is_empty() {
                 data.push(&request["type"]);
@@ -227,7 +227,7 @@ impl Deliveries {
 }
 
 /// Returns all numbers, strings and booleans in a body, except those in the `ignored` fields.
-fn payload<'a>(body: &'a Json, ignored: &[&str]) -> Vec<&'a Json> {
+fn scalars_except<'a>(body: &'a Json, ignored: &[&str]) -> Vec<&'a Json> {
     body.as_object()
         .into_iter()
         .flatten()

@@ -101,7 +101,7 @@ fn replaced_entry_is_reported_only_if_committed() {
 }
 
 #[test]
-fn log_tails_are_not_compared_if_their_offsets_are_unknown() {
+fn log_tails_are_not_compared_if_their_start_indexes_are_unknown() {
     let states = [
         (0, r#"{"log":["a","b"],"committed":2}"#),
         (0, r#"{"log":["b","c"],"committed":3}"#),
@@ -110,7 +110,7 @@ fn log_tails_are_not_compared_if_their_offsets_are_unknown() {
 }
 
 fn offset_warnings(commits: &[i64], listed: &str) -> Vec<String> {
-    warning_texts(commit_and_list(commits, listed).violations(
+    warning_texts(audit_of_commits_and_listing(commits, listed).violations(
         "kafka",
         &History::default(),
         &settings(1),
@@ -119,7 +119,7 @@ fn offset_warnings(commits: &[i64], listed: &str) -> Vec<String> {
 
 /// Returns the audit of a Kafka run. Once per second, a client commits the next offset in `commits` for key `k`. After
 /// 9 seconds, the client asks for the committed offsets, and the node replies with the JSON object `listed`.
-fn commit_and_list(commits: &[i64], listed: &str) -> Audit {
+fn audit_of_commits_and_listing(commits: &[i64], listed: &str) -> Audit {
     let mut audit = Audit::new(&settings(1));
     let mut call = |id: u64, request: String, reply: String| {
         let (client, node) = (9, 0);
@@ -155,7 +155,7 @@ fn stale_offset_during_fault_is_allowed_with_multiple_nodes() {
         entry
     }));
     // The node acknowledges the commit of offset 3, but later lists no offset.
-    let audit = commit_and_list(&[3], "{}");
+    let audit = audit_of_commits_and_listing(&[3], "{}");
     let count = |history, nodes| audit.violations("kafka", history, &settings(nodes)).len();
     let fault_free = History::default();
     assert_eq!(
@@ -169,7 +169,7 @@ fn stale_offset_during_fault_is_allowed_with_multiple_nodes() {
 }
 
 #[test]
-fn listed_offset_must_be_highest_or_latest_commit() {
+fn listed_offset_must_match_the_highest_or_the_latest_commit() {
     assert_eq!(
         offset_warnings(&[3], "{}"),
         [
@@ -242,7 +242,7 @@ fn retry_backlog_is_reported_without_msg_ids() {
 
 /// Each node has sent a request to the other node, and neither has replied.
 #[test]
-fn request_cycle_is_deadlock_only_if_clients_time_out() {
+fn unanswered_requests_in_a_cycle_are_a_deadlock_only_if_clients_time_out() {
     let mut audit = Audit::new(&settings(2));
     for (from, to) in [(0, 1), (1, 0)] {
         audit.record_delivery(
@@ -324,7 +324,7 @@ fn ineffective_partition_is_reported_only_if_nodes_exchange_messages() {
 }
 
 #[test]
-fn node_sending_new_requests_is_not_deadlocked() {
+fn node_that_still_sends_new_requests_is_not_deadlocked() {
     let timeouts = "0 invoke add 1\n1 invoke add 2\n0 info add 1 :error :net-timeout\n1 info add 2 :error :net-timeout";
     let mut audit = Audit::new(&settings(2));
     for (second, (from, to)) in [(1, (0, 1)), (1, (1, 0)), (9, (0, 1))] {

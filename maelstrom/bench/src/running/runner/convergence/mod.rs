@@ -298,15 +298,16 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         };
         let last_success = self.history.clients().rfind(|op| op.kind == Kind::Ok);
         let last_event = last_success.map(|op| op.time).max(self.last_fault_end);
-        let final_wait_start = self
+        let recovery_wait_start = self
             .run
             .recovery_wait_started_at
             .filter(|_| self.data_kind.has_final_reads());
-        let phase = RecoveryPhase::new(final_wait_start.or(last_event).unwrap_or_default(), when);
+        let phase =
+            RecoveryPhase::new(recovery_wait_start.or(last_event).unwrap_or_default(), when);
 
         // Query all keys, starting at key 0.
         let mut queries = self.ledger.queries(0);
-        if final_wait_start.is_some() {
+        if recovery_wait_start.is_some() {
             self.observe_final_reads(&mut queries);
             if self.lacks_values(&queries) {
                 let redundant_check =
@@ -367,7 +368,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let Some(started_at) = self.run.recovery_wait_started_at else {
             return false;
         };
-        let (traffic_counts, final_read_second) = (
+        let (traffic_counts, final_reads_at_secs) = (
             &self.run.traffic_counts,
             (started_at + RECOVERY_PERIOD).as_secs(),
         );
@@ -375,8 +376,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         self.data_kind != DataKind::Logs
             && final_reads().all(|op| matches!(op.kind, Kind::Invoke | Kind::Ok))
             && outcome.fault_counts.dropped + outcome.fault_counts.lost == 0
-            && traffic_counts.count(final_read_second - IDLE_SECONDS, IDLE_SECONDS) == 0
-            && traffic_counts.count(final_read_second, u64::MAX) > 0
+            && traffic_counts.count(final_reads_at_secs - IDLE_SECONDS, IDLE_SECONDS) == 0
+            && traffic_counts.count(final_reads_at_secs, u64::MAX) > 0
     }
 
     /// Waits for the values that were missing from the reads during the run. Adds a warning if the values arrive late
@@ -443,7 +444,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         if is_informative(&read_outcome) && !self.record_wait_outcome(phase, read_outcome) {
             return Ok(());
         }
-        let first_key = self.ledger.next_key();
+        let first_new_key = self.ledger.next_key();
         let write_outcome = self
             .await_accepted_writes(&self.nodes.clone(), self.stall_timeout)
             .await?;
@@ -458,7 +459,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         {
             return Ok(());
         }
-        let mut queries = self.ledger.queries(first_key);
+        let mut queries = self.ledger.queries(first_new_key);
         let is_replicated = self.nodes.len() > 1;
         if is_replicated && self.data_kind == DataKind::Logs && self.run.kills == 0 {
             let offsets = self.send_to_new_keys().await?;

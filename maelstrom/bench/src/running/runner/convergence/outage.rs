@@ -39,7 +39,7 @@ const LAG_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 /// A *swarm test* consists of many short runs, each configured by its seed. Outages make a run up to twice as long, so
 /// only every *n*th seed gets them. This constant is *n*.
-const SEEDS_PER_OUTAGE: u64 = 4;
+const OUTAGE_SEED_INTERVAL: u64 = 4;
 
 /// The partition durations to sample from. The 2 s duration is listed twice to make it more likely. A 30 s partition
 /// outlasts most retry limits.
@@ -76,7 +76,7 @@ impl Outage {
     /// `survives_partitions` and `survives_kills` say which faults the nodes are expected to survive. Either flag
     /// enables [`Outage::Crash`], because a permanent crash looks like a partition to the remaining nodes.
     pub fn sample(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Vec<Outage> {
-        if seed.0 % SEEDS_PER_OUTAGE != SEEDS_PER_OUTAGE - 1 {
+        if seed.0 % OUTAGE_SEED_INTERVAL != OUTAGE_SEED_INTERVAL - 1 {
             return Vec::new();
         }
         let mut rng = seed.stream("outages");
@@ -245,7 +245,7 @@ impl ConvergenceCheck<'_, '_> {
             return Ok(());
         }
         let minority = self.names_of(minority);
-        let time = match self
+        let failover_time = match self
             .await_accepted_writes(&majority, FAILOVER_TIMEOUT)
             .await?
         {
@@ -261,7 +261,7 @@ impl ConvergenceCheck<'_, '_> {
         self.recovery.failovers.push(Failover {
             outage,
             minority,
-            time,
+            time: failover_time,
         });
         Ok(())
     }
@@ -287,9 +287,9 @@ impl ConvergenceCheck<'_, '_> {
         let completed_run =
             CompletedRun::new(self.history, &self.run.plan.settings, fault_counts, now);
         let retries = self.run.audit.endless_retries(&completed_run);
-        if let Some(first) = retries.first().filter(|_| !self.had_endless_retries) {
-            let text = format!("while {description} after the run, {}", first.text);
-            self.report(WarningKind::EndlessRetry, first.count, &text);
+        if let Some(retry) = retries.first().filter(|_| !self.had_endless_retries) {
+            let text = format!("while {description} after the run, {}", retry.text);
+            self.report(WarningKind::EndlessRetry, retry.count, &text);
         }
         let when_phrase = format!(
             "after {} s in which {description}",

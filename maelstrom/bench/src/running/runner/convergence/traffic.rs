@@ -51,9 +51,9 @@ impl TrafficCounts {
         self.by_node[node] += 1;
     }
 
-    /// Returns the number of messages sent in the window that starts at `first_second` and lasts for `window_secs`.
-    pub(super) fn count(&self, first_second: u64, window_secs: u64) -> u64 {
-        let counts = self.by_second.iter().skip(first_second as usize);
+    /// Returns the number of messages sent in the window that starts at `start_secs` and lasts for `window_secs`.
+    pub(super) fn count(&self, start_secs: u64, window_secs: u64) -> u64 {
+        let counts = self.by_second.iter().skip(start_secs as usize);
         counts.take(window_secs as usize).sum()
     }
 
@@ -66,12 +66,12 @@ impl TrafficCounts {
         busiest.unwrap_or_default()
     }
 
-    /// Compares three consecutive windows, starting at `first_second`. If the traffic grew from each window to the
+    /// Compares three consecutive windows, starting at `start_secs`. If the traffic grew from each window to the
     /// next, returns the rates of the first and the last window, in messages per second. Returns `None` otherwise, or
     /// if the last rate is below `MIN_REPORTED_RATE`.
-    fn rates_if_growing(&self, first_second: u64, window_secs: u64) -> Option<[u64; 2]> {
+    fn rates_if_growing(&self, start_secs: u64, window_secs: u64) -> Option<[u64; 2]> {
         let counts =
-            [0, 1, 2].map(|window| self.count(first_second + window * window_secs, window_secs));
+            [0, 1, 2].map(|window| self.count(start_secs + window * window_secs, window_secs));
         let is_growing = counts
             .windows(2)
             .all(|pair| pair[1] as f64 >= MIN_GROWTH_FACTOR * pair[0] as f64);
@@ -87,7 +87,7 @@ impl ConvergenceCheck<'_, '_> {
     /// final phase has no such period, and adding one makes the run longer. The check therefore adds an idle period
     /// only if the run will be extended anyway by the recovery tests in `plan.outages`.
     pub(super) async fn check_traffic(&mut self) -> Result<()> {
-        let first_second = match self.run.recovery_wait_started_at {
+        let start_secs = match self.run.recovery_wait_started_at {
             Some(started_at) => started_at.as_secs() + 1,
             None if self.run.plan.outages.is_empty() => return Ok(()),
             None => self.idle_for_windows(SHORT_WINDOW_SECS).await?,
@@ -95,16 +95,16 @@ impl ConvergenceCheck<'_, '_> {
         if self
             .run
             .traffic_counts
-            .rates_if_growing(first_second, SHORT_WINDOW_SECS)
+            .rates_if_growing(start_secs, SHORT_WINDOW_SECS)
             .is_none()
         {
             return Ok(());
         }
-        let first_second = self.idle_for_windows(LONG_WINDOW_SECS).await?;
+        let start_secs = self.idle_for_windows(LONG_WINDOW_SECS).await?;
         if let Some([first_rate, last_rate]) = self
             .run
             .traffic_counts
-            .rates_if_growing(first_second, LONG_WINDOW_SECS)
+            .rates_if_growing(start_secs, LONG_WINDOW_SECS)
         {
             let text = format!(
                 "in {} s without a request or a fault, the nodes' traffic grew from {first_rate} to {last_rate} messages per second",
@@ -118,9 +118,9 @@ impl ConvergenceCheck<'_, '_> {
     /// Leaves the cluster idle for three windows. Returns the start time of the first window, in seconds since the run
     /// began.
     async fn idle_for_windows(&mut self, window_secs: u64) -> Result<u64> {
-        let first_second = self.run.now().as_secs() + 1;
-        let end = Duration::from_secs(first_second + 3 * window_secs);
+        let start_secs = self.run.now().as_secs() + 1;
+        let end = Duration::from_secs(start_secs + 3 * window_secs);
         self.run.idle_until(end).await?;
-        Ok(first_second)
+        Ok(start_secs)
     }
 }

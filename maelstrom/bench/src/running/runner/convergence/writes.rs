@@ -180,17 +180,17 @@ impl ConvergenceCheck<'_, '_> {
         for _ in 0..COMMITS_PER_NODE {
             let nodes = self.nodes.clone();
             let keys: Vec<u64> = nodes.iter().map(|_| self.ledger.new_key()).collect();
-            let requests_for = |message: i64| {
+            let requests_with_message = |message: i64| {
                 let send =
                     |key: &u64| json!({ "type": "send", "key": key.to_string(), "msg": message });
                 nodes.iter().copied().zip(keys.iter().map(send)).collect()
             };
             // Send two messages, so that the last offset is above 0. A committed offset of 0 would prove nothing,
             // because a node may also report 0 for a key that has no commit.
-            self.send_requests(&mut wait, requests_for(1), false)
+            self.send_requests(&mut wait, requests_with_message(1), false)
                 .await?;
             let results = self
-                .send_requests(&mut wait, requests_for(2), false)
+                .send_requests(&mut wait, requests_with_message(2), false)
                 .await?;
             offsets.extend(results.iter().zip(&keys).filter_map(|(result, key)| {
                 Some(AckedWrite {

@@ -32,7 +32,7 @@ impl MaelstromFailure {
         node_log: impl FnOnce(&str) -> Option<String>,
     ) -> Option<MaelstromFailure> {
         let exception = trace.trim_start().lines().next()?;
-        if let Some(crash) = Crash::parse(strip_class_name(trace.trim_start())) {
+        if let Some(crash) = NodeCrash::parse(strip_class_name(trace.trim_start())) {
             let log = node_log(crash.node);
             return Some(MaelstromFailure::Node(crash.describe(log.as_deref())));
         }
@@ -136,7 +136,7 @@ impl fmt::Display for MaelstromFailure {
 }
 
 /// Maelstrom's report of a node that exited.
-struct Crash<'a> {
+struct NodeCrash<'a> {
     node: &'a str,
     status: &'a str,
     /// The last 32 lines of the node's stderr. The beginning of a long stack trace may be cut off.
@@ -144,15 +144,15 @@ struct Crash<'a> {
     log_path: &'a str,
 }
 
-impl<'a> Crash<'a> {
-    fn parse(text: &'a str) -> Option<Crash<'a>> {
+impl<'a> NodeCrash<'a> {
+    fn parse(text: &'a str) -> Option<NodeCrash<'a>> {
         let (node, rest) = text
             .strip_prefix("Node ")?
             .split_once(" crashed with exit status ")?;
         let (status, rest) = rest.split_once(". Before crashing")?;
         let (_, rest) = rest.split_once("And to STDERR:")?;
         let (stderr, rest) = rest.split_once("Full STDERR logs are available in ")?;
-        Some(Crash {
+        Some(NodeCrash {
             node,
             status,
             stderr: stderr.trim_matches('\n'),
@@ -270,7 +270,7 @@ mod tests {
 
     /// Maelstrom quotes only the last 32 lines of stderr. Here, the panic message comes before those lines.
     #[test]
-    fn error_missing_from_quoted_stderr_is_found_in_node_log() {
+    fn cause_is_read_from_node_log_if_quoted_stderr_lacks_it() {
         let log = format!(
             "panic: nil map\n\n{}",
             "main.handle()\n\t/n.go:9\n".repeat(40)

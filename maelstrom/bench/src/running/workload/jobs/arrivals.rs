@@ -173,15 +173,15 @@ fn mean_units() -> f64 {
 }
 
 impl Generator for Arrivals {
-    fn next(&mut self, context: &mut Turn<'_>) -> Next {
-        let next_arrival = self.sample_until(context.now, context.rng);
+    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
+        let next_arrival = self.sample_until(turn.now, turn.rng);
         let node_count = self.nodes.len();
         for (node, queue) in self.queues.iter_mut().enumerate() {
             if queue.is_empty() {
                 continue;
             }
-            let mut threads = (node..context.threads.len()).step_by(node_count);
-            let Some(thread) = threads.find(|&thread| context.threads.is_free(thread)) else {
+            let mut threads = (node..turn.threads.len()).step_by(node_count);
+            let Some(thread) = threads.find(|&thread| turn.threads.is_free(thread)) else {
                 continue;
             };
             let job = queue.pop_front().expect("the queue is not empty");

@@ -57,7 +57,7 @@ impl FinalReads {
 }
 
 impl Generator for FinalReads {
-    fn next(&mut self, context: &mut Turn<'_>) -> Next {
+    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
         if self.remaining_reads.is_none() {
             let reads = self.initial_reads();
             self.remaining_reads = Some(vec![reads; self.nodes.len()]);
@@ -67,8 +67,7 @@ impl Generator for FinalReads {
             .as_mut()
             .expect("the reads were just initialized");
         let node_count = remaining_reads.len();
-        let free_threads =
-            (0..context.threads.len()).filter(|&thread| context.threads.is_free(thread));
+        let free_threads = (0..turn.threads.len()).filter(|&thread| turn.threads.is_free(thread));
         for thread in free_threads {
             // Threads are assigned to nodes round-robin.
             if let Some(read) = remaining_reads[thread % node_count].pop_front() {
@@ -76,12 +75,12 @@ impl Generator for FinalReads {
                 self.in_flight[thread] = Some(read);
                 return Next::invoke(
                     thread,
-                    context.now,
+                    turn.now,
                     with_target_node(invocation, thread, &self.nodes),
                 );
             }
         }
-        if context.threads.all_free() {
+        if turn.threads.all_free() {
             Next::Done
         } else {
             Next::Wait(None)

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn g_set_mixes_adds_and_reads_equally_and_ends_with_final_reads() {
+fn g_set_has_equal_add_and_read_rates_and_ends_with_final_reads() {
     let (nodes, threads, rate, seconds) = (2, 5, 1000.0, 10);
     let history = run(&GSet, settings(nodes, threads, rate), seconds, reply_ok);
     let adds: Vec<_> = invocations(&history).filter(|op| op.f == "add").collect();

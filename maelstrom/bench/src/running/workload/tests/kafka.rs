@@ -85,8 +85,8 @@ fn extra_field<'a>(op: &'a Operation, name: &str) -> Option<&'a Value> {
 /// main phase.
 fn split_phases(history: &History, seconds: u64) -> (Vec<&Operation>, Vec<&Operation>) {
     // The phases are separated by a recovery period of 10 s. Split in the middle of that period.
-    let end = Duration::from_secs(seconds + 5);
-    invocations(history).partition(|op| op.time < end)
+    let split_time = Duration::from_secs(seconds + 5);
+    invocations(history).partition(|op| op.time < split_time)
 }
 
 fn run_with_correct_node(settings: Settings, seconds: u64) -> (History, StubNode) {
@@ -251,7 +251,7 @@ fn every_thread_rereads_all_logs_in_final_phase() {
 
 /// The node omits each key's last message from its poll replies, so the clients never reach the end of the logs.
 #[test]
-fn lagging_client_polls_until_the_time_limit() {
+fn lagging_client_keeps_polling_until_the_time_limit() {
     let mut stub = StubNode {
         withholds_last: true,
         ..StubNode::default()

@@ -149,7 +149,7 @@ fn timeout_scales_with_latency_and_has_a_minimum() {
 }
 
 #[test]
-fn client_encodes_requests_and_records_key_value_pairs() {
+fn client_encodes_requests_and_decodes_replies() {
     let mut client = LinKv.client(&settings(1, 2, 1.0));
     let mut exchange = |f, value: Value, reply: Json| {
         let invocation = Invocation::new(f, Value::Vector([7.into(), value].into()));

@@ -37,11 +37,11 @@ struct Harness<'a, N> {
 }
 
 /// Returns settings without any workload-specific options. [`run`] adds those options later, with their default values.
-fn settings(nodes: usize, concurrency: usize, rate: f64) -> Settings {
+fn settings(node_count: usize, concurrency: usize, rate: f64) -> Settings {
     Settings {
         concurrency,
         rate,
-        ..Settings::new(&Echo, (0..nodes).map(|i| format!("n{i}")).collect())
+        ..Settings::new(&Echo, (0..node_count).map(|i| format!("n{i}")).collect())
     }
 }
 

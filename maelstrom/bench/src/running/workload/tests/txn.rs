@@ -62,13 +62,13 @@ fn values_written_to_a_key_count_up_from_1_to_at_most_16() {
         assert_eq!(last_values.values().max(), Some(&16));
         // A key is retired after its 16th write. A key with fewer writes must therefore still be in use, and at most 10
         // keys are in use at a time.
-        let unfinished_keys = last_values
+        let keys_below_limit = last_values
             .values()
             .filter(|&&last_value| last_value < 16)
             .count();
         assert!(
-            unfinished_keys <= 10,
-            "{unfinished_keys} keys were retired early"
+            keys_below_limit <= 10,
+            "{keys_below_limit} keys were retired early"
         );
         assert!(
             seen_keys.len() > 100,

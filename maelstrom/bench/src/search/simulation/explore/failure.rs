@@ -22,7 +22,7 @@ use super::races::causally_grouped;
 
 /// The maximum number of rounds of delta debugging. Removing steps in one round may allow the next round to remove
 /// more.
-const ROUNDS_MAX: usize = 4;
+const MAX_SHRINK_ROUNDS: usize = 4;
 
 /// The maximum number of characters that are shown per message.
 const EXCERPT_CHARS: usize = 91;
@@ -104,7 +104,7 @@ pub(super) fn shrink_schedule(
         _ => TestOutcome::Passes,
     };
     let mut best_steps = reverse_steps(original_attempt.steps.clone());
-    for _ in 0..ROUNDS_MAX {
+    for _ in 0..MAX_SHRINK_ROUNDS {
         let previous_length = best_steps.len();
         best_steps = delta_debug(best_steps, try_steps);
         if best_steps.len() == previous_length {

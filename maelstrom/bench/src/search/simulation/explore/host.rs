@@ -46,7 +46,7 @@ pub(super) struct ScheduledHost {
     steps_begin_at: Option<Duration>,
     is_warmed_up: bool,
     /// Whether the nodes run freely after the last step.
-    runs_after_last_step: bool,
+    should_run_freely_afterward: bool,
     /// Determines the steps. The schedule begins with the fixed steps in `strategy.prefix`, and `strategy.continuation`
     /// decides what follows them.
     strategy: Strategy,
@@ -57,7 +57,7 @@ pub(super) struct ScheduledHost {
     sleep_set: Vec<Effect>,
     tracker: StepTracker,
     /// How the schedule ended, or `None` while it is running.
-    end: Option<EndReason>,
+    end_reason: Option<EndReason>,
 }
 
 impl ScheduledHost {
@@ -68,7 +68,7 @@ impl ScheduledHost {
         node_count: usize,
         (script, in_flight): (Script, InFlight),
         mut strategy: Strategy,
-        (warm_up, runs_after_last_step): (Duration, bool),
+        (warm_up, should_run_freely_afterward): (Duration, bool),
     ) -> ScheduledHost {
         // From now on, operations and messages wait until this host releases them.
         script.enable_manual_release();
@@ -86,18 +86,18 @@ impl ScheduledHost {
             warm_up,
             steps_begin_at: None,
             is_warmed_up: false,
-            runs_after_last_step,
+            should_run_freely_afterward,
             sleep_set: strategy.sleep_set(),
             strategy,
             next_prefix_index: 0,
             tracker,
-            end: None,
+            end_reason: None,
         }
     }
 
     pub(super) fn into_trace(self) -> Trace {
         let mut trace = self.tracker.into_trace();
-        trace.end = self.end;
+        trace.end = self.end_reason;
         trace
     }
 
@@ -120,7 +120,7 @@ impl ScheduledHost {
 
     /// Ends the warm-up if its time has elapsed and no message is in flight. Returns whether the warm-up is still in
     /// progress.
-    fn is_warming_up(&mut self) -> bool {
+    fn poll_is_warming_up(&mut self) -> bool {
         if !self.is_warmed_up && self.tracker.script.has_started() {
             let warm_up_end = *self.steps_begin_at.get_or_insert(self.now + self.warm_up);
             let is_quiet = self.warm_up.is_zero() || self.tracker.in_flight.is_empty();
@@ -215,8 +215,8 @@ impl ScheduledHost {
     }
 
     /// Aborts the run of a schedule that is not worth checking any further, and records the reason.
-    fn abort_run(&mut self, end: EndReason) -> Result<Event> {
-        self.end = Some(end);
+    fn abort_run(&mut self, reason: EndReason) -> Result<Event> {
+        self.end_reason = Some(reason);
         bail!("the rest of this schedule is not needed")
     }
 }
@@ -240,23 +240,23 @@ impl Host for ScheduledHost {
         if let Some(event) = self.clocks.run_until_idle()? {
             return Ok(event);
         }
-        if self.is_warming_up() {
+        if self.poll_is_warming_up() {
             let until = until.into_iter().chain(self.steps_begin_at).min();
             return self.run_freely(until);
         }
-        if self.end.is_none() {
+        if self.end_reason.is_none() {
             self.close_step();
             match self.choose_step() {
                 Ok(step) => return self.start_step(step),
                 Err(EndReason::Complete) => {
-                    self.end = Some(EndReason::Complete);
+                    self.end_reason = Some(EndReason::Complete);
                     self.tracker.script.finish();
                     return Ok(Event::TimeReached);
                 }
-                Err(end) => return self.abort_run(end),
+                Err(reason) => return self.abort_run(reason),
             }
         }
-        if self.runs_after_last_step {
+        if self.should_run_freely_afterward {
             return self.run_freely(until);
         }
         // Let the outstanding operations time out.

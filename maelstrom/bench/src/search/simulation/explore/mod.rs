@@ -39,12 +39,12 @@
 //! #         })
 //! #     }
 //! # }
-//! let explored = explore(&Scope::new(), |order| {
+//! let explored = explore(&Scope::new(), |schedule| {
 //!     let load = Load::of(workload::GSet)
 //!         .client(0, ["add 1"])
 //!         .client(1, ["add 2"])
 //!         .final_operation("read");
-//!     order.simulation().nodes(2, |_: &Context| GSet::default()).run(load).assert_safe();
+//!     schedule.simulation().nodes(2, |_: &Context| GSet::default()).run(load).assert_safe();
 //! });
 //! assert!(explored.is_exhausted());
 //! ```
@@ -250,7 +250,7 @@ struct OrderState {
 struct CheckResult {
     verdict: Verdict,
     /// The names of the anomalies that the workload's checker found.
-    failures: BTreeSet<String>,
+    anomalies: BTreeSet<String>,
 }
 
 impl CheckResult {
@@ -264,7 +264,7 @@ impl CheckResult {
         // those faults, so pass an empty set for each run.
         let faults = BTreeSet::new();
         self.verdict == other.verdict
-            && super::is_same_failure([&self.failures, &other.failures], [&faults, &faults])
+            && super::is_same_failure([&self.anomalies, &other.anomalies], [&faults, &faults])
     }
 }
 
@@ -338,7 +338,7 @@ pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order
     let run = check_outcome(outcome, now);
     order.0.check_result.replace(Some(CheckResult {
         verdict: run.verdict(),
-        failures: run.failure_kinds(),
+        anomalies: run.failure_kinds(),
     }));
     if let Some(replay_command) = replay_command {
         let report_hint = run.store_failed_run(replay_command);

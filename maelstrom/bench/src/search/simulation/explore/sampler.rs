@@ -87,8 +87,8 @@ impl Sampler {
     }
 
     /// Sets the number of nodes in the cluster. This is called at the start of a schedule.
-    pub(super) fn set_node_count(&mut self, nodes: usize) {
-        self.limits.node_count = nodes;
+    pub(super) fn set_node_count(&mut self, node_count: usize) {
+        self.limits.node_count = node_count;
     }
 
     /// Returns one of the `enabled_steps`, or an optional step such as a crash.
@@ -111,10 +111,10 @@ impl Sampler {
     /// last step of a chain, it extends that chain. Otherwise, it starts a new chain. A chain's ID is the position of
     /// its first step in the schedule, counting from 1.
     fn chain_of(&self, (_, enabled_by): EnabledStep) -> usize {
-        let chain = enabled_by.map(|step| (step, self.step_chains[step]));
+        let predecessor = enabled_by.map(|step| (step, self.step_chains[step]));
         let is_chain_end =
             |&(step, chain): &(usize, usize)| !self.step_chains[step + 1..].contains(&chain);
-        match chain.filter(is_chain_end) {
+        match predecessor.filter(is_chain_end) {
             Some((_, chain)) => chain,
             None => self.step_chains.len() + 1,
         }
@@ -157,7 +157,7 @@ impl Sampler {
     }
 
     fn sample_by_step(&mut self, enabled_steps: &[EnabledStep]) -> EnabledStep {
-        let nodes = self.limits.node_count;
+        let node_count = self.limits.node_count;
         let mut priority = |step: &EnabledStep| {
             let entry = self.priorities.entry(PriorityKey::Step(step.0));
             *entry.or_insert_with(|| self.rng.random())
@@ -166,7 +166,7 @@ impl Sampler {
         let best_candidate = candidates.max_by(|(a, _), (b, _)| a.total_cmp(b));
         let (_, chosen_step) = best_candidate.expect("some step is possible");
         // The second argument is `has_shared_clock`, which affects only the location of a timeout.
-        let location_of = |step: Step| step.location(nodes, false);
+        let location_of = |step: Step| step.location(node_count, false);
         // A step's *location* is where it takes effect, usually a node. Remove the priorities of all steps at the
         // chosen step's location, so that they get new priorities next time.
         self.priorities.retain(|key, _| match key {
@@ -178,8 +178,8 @@ impl Sampler {
 
     /// Occasionally returns an optional step, as long as the limit for its kind has not been reached.
     fn sample_optional_step(&mut self, enabled_steps: &[EnabledStep]) -> Option<Step> {
-        let nodes = self.limits.node_count;
-        let node = self.rng.random_range(0..nodes);
+        let node_count = self.limits.node_count;
+        let node = self.rng.random_range(0..node_count);
         if self.try_spend_budget(|limits| &mut limits.crashes) {
             return Some(Step::Crash(node));
         }
@@ -195,7 +195,7 @@ impl Sampler {
         }
         let packets = enabled_steps
             .iter()
-            .filter_map(|(step, _)| step.packet_between_nodes(nodes));
+            .filter_map(|(step, _)| step.packet_between_nodes(node_count));
         let packets: Vec<_> = packets.collect();
         let packet = *packets.choose(&mut self.rng)?;
         if self.try_spend_budget(|limits| &mut limits.losses) {

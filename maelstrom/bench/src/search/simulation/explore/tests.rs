@@ -20,11 +20,11 @@ use crate::workload;
 /// peer and combines that peer's value with its own. The node is deliberately incorrect, so that different schedules
 /// give different results.
 #[derive(Default)]
-struct Gossip {
+struct RegisterNode {
     value: RefCell<u64>,
 }
 
-impl Node for Gossip {
+impl Node for RegisterNode {
     type Request = Value;
     type Reply = Option<Value>;
 
@@ -93,25 +93,25 @@ fn observations(run: &Run) -> String {
 /// Explores all schedules in `scope`. Returns the statistics of the search, and the distinct outcomes that clients
 /// observed.
 ///
-/// `uses_reduction` turns on partial-order reduction. `nodes` is the number of nodes. `clients` has one pair
-/// `(node, operations)` per client, where `node` is the index of the node that the client talks to.
+/// `uses_reduction` turns on partial-order reduction. `clients` has one pair `(node, operations)` per client, where
+/// `node` is the index of the node that the client talks to.
 fn outcomes(
     scope: &Scope,
     uses_reduction: bool,
-    (nodes, clients): (usize, &[(usize, &[&str])]),
+    (node_count, clients): (usize, &[(usize, &[&str])]),
 ) -> (Explored, BTreeSet<String>) {
     let mut scope = scope.clone().schedules_max(1_000_000);
     scope.limits.uses_reduction = uses_reduction;
     let outcomes = Mutex::default();
-    let explored = explore(&scope, |order| {
+    let explored = explore(&scope, |schedule| {
         let load = clients
             .iter()
             .fold(Load::of(workload::LinKv), |load, (node, operations)| {
                 load.client(*node, *operations)
             });
-        let simulation = order
+        let simulation = schedule
             .simulation()
-            .nodes(nodes, |_: &Context| Gossip::default());
+            .nodes(node_count, |_: &Context| RegisterNode::default());
         let observations = observations(&simulation.run(load));
         let mut outcomes: std::sync::MutexGuard<BTreeSet<String>> = outcomes.lock().unwrap();
         outcomes.insert(observations);
@@ -177,19 +177,19 @@ impl Node for SendsOnce {
 }
 
 #[test]
-fn safety_and_validity_failures_shrink_to_the_same_schedule() {
+fn assert_safe_and_assert_valid_shrink_to_the_same_schedule() {
     // The failing schedule has four steps. Client 1 adds its element (`b1`), and n1's message reaches n0 (`d1-0.0`).
     // Then client 0 adds its element (`b0`), and n0's message to n1 is lost (`x0-1.0`).
     let steps = step::from_text("b1,d1-0.0,b0,x0-1.0").unwrap();
     let assertions: [fn(&Run); 2] = [Run::assert_safe, Run::assert_valid];
     for assertion in assertions {
-        let scenario = |order: &Order| {
+        let scenario = |schedule: &Order| {
             let read = Invocation::new("read", crate::edn::Value::Nil).with("final?", true);
             let load = Load::of(workload::GSet)
                 .client(0, ["add 1"])
                 .client(1, ["add 2"])
                 .final_operation(read);
-            let simulation = order.simulation();
+            let simulation = schedule.simulation();
             assertion(
                 &simulation
                     .nodes(2, |_: &Context| SendsOnce::default())

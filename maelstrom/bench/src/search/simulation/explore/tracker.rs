@@ -32,7 +32,7 @@ pub(super) struct StepTracker {
     /// For each client thread, the index of the step in which its last operation completed.
     last_completion_steps: BTreeMap<usize, usize>,
     /// For each location, a hash of all events that have happened there.
-    local_states: BTreeMap<Location, u64>,
+    local_state_hashes: BTreeMap<Location, u64>,
     /// A hash of the operations that have completed.
     completions_hash: u64,
     /// Whether `open_step` has started a step that `close_step` has not finished yet.
@@ -50,9 +50,9 @@ struct PendingMessage {
 }
 
 impl StepTracker {
-    pub(super) fn new(nodes: usize, script: Script, in_flight: InFlight) -> StepTracker {
+    pub(super) fn new(node_count: usize, script: Script, in_flight: InFlight) -> StepTracker {
         let trace = Trace {
-            node_count: nodes,
+            node_count,
             thread_count: script.thread_count(),
             ..Trace::default()
         };
@@ -63,7 +63,7 @@ impl StepTracker {
             next_message_number: 0,
             sent_counts: BTreeMap::new(),
             last_completion_steps: BTreeMap::new(),
-            local_states: BTreeMap::new(),
+            local_state_hashes: BTreeMap::new(),
             completions_hash: 0,
             is_step_open: false,
             trace,
@@ -72,11 +72,11 @@ impl StepTracker {
 
     /// Finishes the trace and returns it. The trace's `fingerprint` is a hash that identifies the schedule.
     pub(super) fn into_trace(mut self) -> Trace {
-        let global_state = self.local_state(Location::Everywhere);
+        let global_state = self.state_hash_at(Location::Everywhere);
         self.trace.state_hashes.push(global_state);
         self.trace.fingerprint =
             stable_hash_with(self.trace.fingerprint, &global_state.to_le_bytes());
-        self.trace.local_state_hashes = self.local_states;
+        self.trace.local_state_hashes = self.local_state_hashes;
         self.trace
     }
 
@@ -160,8 +160,8 @@ impl StepTracker {
     ///
     /// Returns the sequence number of the message that the step acts on, if there is one.
     pub(super) fn open_step(&mut self, step: Step, has_shared_clock: bool) -> Option<u64> {
-        let nodes = self.trace.node_count;
-        let location = step.location(nodes, has_shared_clock);
+        let node_count = self.trace.node_count;
+        let location = step.location(node_count, has_shared_clock);
         let find_pending = |packet: PacketId| {
             let matching_entry = self
                 .pending_messages
@@ -186,18 +186,18 @@ impl StepTracker {
         if let (Step::Deliver(_) | Step::Drop(_), Some(number)) = (step, number) {
             self.pending_messages.remove(&number);
         }
-        let local_state = self.local_state(location);
-        let global_state = self.local_state(Location::Everywhere);
+        let local_state = self.state_hash_at(location);
+        let global_state = self.state_hash_at(Location::Everywhere);
         self.trace.state_hashes.push(global_state);
         let new_state = stable_hash_with(local_state, input_description.as_bytes());
         match location {
             Location::Network => {}
             Location::Everywhere => {
-                let locations = (0..nodes).map(Location::Node);
-                self.local_states
+                let locations = (0..node_count).map(Location::Node);
+                self.local_state_hashes
                     .extend(locations.map(|location| (location, new_state)));
             }
-            _ => drop(self.local_states.insert(location, new_state)),
+            _ => drop(self.local_state_hashes.insert(location, new_state)),
         }
         let effect = Effect {
             step,
@@ -216,13 +216,13 @@ impl StepTracker {
 
     /// Returns a hash of everything that has happened at a location. For `Location::Everywhere`, the hash covers all
     /// locations.
-    fn local_state(&self, location: Location) -> u64 {
+    fn state_hash_at(&self, location: Location) -> u64 {
         match location {
             Location::Everywhere => {
-                stable_hash_with(0, format!("{:?}", self.local_states).as_bytes())
+                stable_hash_with(0, format!("{:?}", self.local_state_hashes).as_bytes())
             }
             _ => self
-                .local_states
+                .local_state_hashes
                 .get(&location)
                 .copied()
                 .unwrap_or_default(),

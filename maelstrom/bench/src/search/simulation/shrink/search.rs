@@ -32,7 +32,7 @@ const PASSES_MAX: usize = 3;
 /// The search shrinks an attack by trying random subsets of its moves. It gives up after this many consecutive trials
 /// without an improvement. Even if only one subset in twenty reproduces the failure, 60 trials are likely to find such
 /// a subset.
-const ATTACK_MISSES_MAX: u64 = 60;
+const CONSECUTIVE_MISSES_MAX: u64 = 60;
 
 /// The maximum number of trials that keep the whole attack but remove the workload's requests. Each of these trials
 /// costs about as much as the original run. The default budget pays for 60 such runs, so these trials take at most a
@@ -80,11 +80,11 @@ pub fn shrink_replays(
     }
     let mut search = Search {
         replay,
-        original_failures: best_summary.failures.clone(),
+        original_failure_kinds: best_summary.failures.clone(),
         original_fault_kinds: best_summary.fault_kinds.clone(),
         remaining_budget: best_summary.cost.saturating_mul(budget),
         trials: 0,
-        tried_witnesses: None,
+        last_tried_witnesses: None,
         best_reduction: initial_reduction,
         best_summary,
     };
@@ -106,14 +106,14 @@ pub fn shrink_replays(
 struct Search<'a> {
     replay: Replay<'a>,
     /// The kinds of failure in the original run.
-    original_failures: BTreeSet<String>,
+    original_failure_kinds: BTreeSet<String>,
     /// The kinds of fault that appear in the explanation of the original failure.
     original_fault_kinds: BTreeSet<String>,
     /// The remaining budget, counted in messages and operations.
     remaining_budget: u64,
     trials: u64,
     /// The witnesses that `reduce_to_excerpt` used in its latest call.
-    tried_witnesses: Option<Witnesses>,
+    last_tried_witnesses: Option<Witnesses>,
     best_reduction: Reduction,
     /// The summary of the smallest failing run so far.
     best_summary: TrialSummary,
@@ -223,7 +223,7 @@ impl Search<'_> {
             } else {
                 misses += 1;
             }
-            if misses == ATTACK_MISSES_MAX || self.remaining_budget == 0 {
+            if misses == CONSECUTIVE_MISSES_MAX || self.remaining_budget == 0 {
                 return;
             }
         }
@@ -260,7 +260,7 @@ impl Search<'_> {
         let is_accepted = !summary.failures.is_empty()
             && is_better(&summary)
             && is_same_failure(
-                [&summary.failures, &self.original_failures],
+                [&summary.failures, &self.original_failure_kinds],
                 [&summary.fault_kinds, &self.original_fault_kinds],
             );
         if is_accepted {
@@ -273,7 +273,7 @@ impl Search<'_> {
     /// such an excerpt was found. Does nothing if the witnesses have not changed since the previous call.
     fn reduce_to_excerpt(&mut self) -> bool {
         if self
-            .tried_witnesses
+            .last_tried_witnesses
             .replace(self.best_summary.witnesses.clone())
             .as_ref()
             == Some(&self.best_summary.witnesses)

@@ -205,7 +205,7 @@ fn split_brain_is_detected() {
 }
 
 #[test]
-fn readers_agreeing_on_write_order_are_valid() {
+fn reads_that_agree_on_write_order_are_valid() {
     assert_valid(
         "2 invoke write 2
          0 invoke write 1
@@ -271,7 +271,7 @@ fn read_of_unwritten_value_is_detected() {
 
 /// By default, as in Maelstrom, a read that returns `nil` is always valid.
 #[test]
-fn nil_read_matches_any_state() {
+fn read_of_nil_is_always_valid_by_default() {
     assert_valid(
         "0 invoke read
          0 ok read nil

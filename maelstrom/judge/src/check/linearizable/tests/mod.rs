@@ -231,7 +231,7 @@ fn unanswered_writes_take_effect_at_most_once() {
 /// unanswered operations set that value, the relaxed search lets them take effect at most *n* times
 /// in total. It lets all other unanswered operations repeat freely.
 #[test]
-fn value_reappearing_too_often_is_detected_among_many_unanswered_cas() {
+fn value_cannot_reappear_more_often_than_unanswered_cas_calls_set_it() {
     const VALUES: u32 = 20;
     let pairs = (0..VALUES).flat_map(|from| (0..VALUES).map(move |to| (from, to)));
     let pairs = pairs.filter(|(from, to)| from != to);
@@ -249,7 +249,7 @@ fn value_reappearing_too_often_is_detected_among_many_unanswered_cas() {
 }
 
 #[test]
-fn undecided_key_reports_search_budget() {
+fn explanation_mentions_the_exhausted_search_budget() {
     let analysis = super::check_with_budget(
         &unanswered_writes_then_reads(&[1, 2, 2, 3], &[3, 1, 2]),
         1,

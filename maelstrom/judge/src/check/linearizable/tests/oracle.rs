@@ -97,7 +97,7 @@ fn histories() -> impl Iterator<Item = (u64, ClientConfig, History)> {
             reapply_probability: 0.0,
         };
         let valid = simulated::history(config, 0, seed);
-        let invalid = simulated::corrupt_one_read(&valid, config.values, seed);
+        let corrupted = simulated::corrupt_one_read(&valid, config.values, seed);
         let faulty_config = ClientConfig {
             reapply_probability: 0.7,
             ..config
@@ -105,7 +105,7 @@ fn histories() -> impl Iterator<Item = (u64, ClientConfig, History)> {
         let with_reapplied_operations = simulated::history(faulty_config, 0, seed);
         [valid, with_reapplied_operations]
             .into_iter()
-            .chain(invalid)
+            .chain(corrupted)
             .map(move |history| (seed, config, history))
     })
 }

@@ -63,24 +63,23 @@ enum Stage {
 }
 
 /// Simulates clients that access one register, and returns their history. `key` is the register's key in the history.
-pub(super) fn history(clients: ClientConfig, key: i64, seed: u64) -> History {
+pub(super) fn history(config: ClientConfig, key: i64, seed: u64) -> History {
     let mut simulation = Simulation {
         rng: ChaCha8Rng::seed_from_u64(seed),
         key,
         register: Value::Nil,
         operations: Vec::new(),
-        idle_processes: (0..clients.processes).collect(),
-        next_process: clients.processes,
-        reapply_probability: clients.reapply_probability,
+        idle_processes: (0..config.processes).collect(),
+        next_process: config.processes,
+        reapply_probability: config.reapply_probability,
     };
     let mut pending: Vec<PendingOp> = Vec::new();
     let mut started = 0;
     loop {
-        let can_start = started < clients.operations && !simulation.idle_processes.is_empty();
-        if can_start
-            && (pending.is_empty() || simulation.rng.random_bool(clients.start_probability))
+        let can_start = started < config.operations && !simulation.idle_processes.is_empty();
+        if can_start && (pending.is_empty() || simulation.rng.random_bool(config.start_probability))
         {
-            pending.push(simulation.invoke(clients));
+            pending.push(simulation.invoke(config));
             started += 1;
         } else if pending.is_empty() {
             return History::new(simulation.operations);
@@ -103,17 +102,17 @@ struct Simulation {
 }
 
 impl Simulation {
-    fn invoke(&mut self, clients: ClientConfig) -> PendingOp {
+    fn invoke(&mut self, config: ClientConfig) -> PendingOp {
         let process = self
             .idle_processes
             .remove(self.rng.random_range(0..self.idle_processes.len()));
-        let mut value = || Value::from(self.rng.random_range(0..clients.values));
+        let mut value = || Value::from(self.rng.random_range(0..config.values));
         let (f, argument) = match (value(), value()) {
             (from, to) if self.rng.random_bool(0.3) => ("cas", Value::vector([from, to])),
             (to, _) if self.rng.random_bool(0.3) => ("write", to),
             _ => ("read", Value::Nil),
         };
-        let is_unanswered = self.rng.random_bool(clients.unanswered_fraction);
+        let is_unanswered = self.rng.random_bool(config.unanswered_fraction);
         let stage = if is_unanswered && self.rng.random_bool(0.5) {
             Stage::Lost
         } else {
@@ -207,9 +206,9 @@ impl Simulation {
     }
 }
 
-/// Copies the history, and replaces the result of one random read with a random value from `0..values`. Returns `None`
-/// if the history has no successful read.
-pub(super) fn corrupt_one_read(history: &History, values: i64, seed: u64) -> Option<History> {
+/// Copies the history, and replaces the result of one random read with a random value from `0..value_count`. Returns
+/// `None` if the history has no successful read.
+pub(super) fn corrupt_one_read(history: &History, value_count: i64, seed: u64) -> Option<History> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let reads: Vec<usize> = history
         .iter()
@@ -217,7 +216,7 @@ pub(super) fn corrupt_one_read(history: &History, values: i64, seed: u64) -> Opt
         .map(|op| op.index)
         .collect();
     let chosen_index = *reads.get(rng.random_range(0..reads.len().max(1)))?;
-    let random_value = Value::from(rng.random_range(0..values));
+    let random_value = Value::from(rng.random_range(0..value_count));
     let mutated = history.iter().cloned().map(|mut op| {
         if op.index == chosen_index {
             let key = op.value.as_seq().and_then(|pair| pair.first().cloned());

@@ -71,7 +71,7 @@ fn prefix_before(calls: &[Call], end: usize) -> Vec<Call> {
 
 /// Asserts that `order`, a list of indexes into `calls`, is a valid linearization. It must follow the register's
 /// semantics, respect real time, and include every answered call.
-fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
+fn assert_valid_linearization(calls: &[Call], order: &[usize], seed: u64) {
     let (mut state, mut latest_invocation) = (INITIAL_SYMBOL, 0);
     for &call in order {
         let Call {
@@ -163,7 +163,7 @@ fn verdict_and_order_match_brute_force() {
         match unique_writes.linearize() {
             Ok(order) => {
                 assert!(is_linearizable(&calls), "seed {seed}: {calls:?}");
-                assert_order(&calls, &order, seed);
+                assert_valid_linearization(&calls, &order, seed);
                 valid += 1;
             }
             Err(violation) => {

@@ -39,7 +39,7 @@ pub struct Prefix<'a> {
     /// The uses of each value, indexed by the value's numeric ID (its `Symbol`).
     values: Vec<ValueUses>,
     /// The number of values whose setter definitely took effect.
-    values_definitely_set: usize,
+    definitely_set_count: usize,
 }
 
 impl<'a> Prefix<'a> {
@@ -50,7 +50,7 @@ impl<'a> Prefix<'a> {
             writes,
             end,
             values: vec![ValueUses::default(); writes.setters.len()],
-            values_definitely_set: 0,
+            definitely_set_count: 0,
         };
         for call in 0..writes.calls.len() {
             if prefix.return_time(call).is_some()
@@ -63,16 +63,19 @@ impl<'a> Prefix<'a> {
             }
         }
         for value in 0..prefix.values.len() as Symbol {
-            let Some(setter) = prefix.setter(value) else {
+            let Some(setter) = prefix.definite_setter(value) else {
                 continue;
             };
-            prefix.values_definitely_set += 1;
+            prefix.definitely_set_count += 1;
             if let Some(replaced) = prefix.op(setter).required_value() {
                 let slot = &mut prefix.values[replaced as usize].replaced_by;
                 if let Some(other) = slot.replace(setter as u32) {
                     let both = [other as usize, setter];
-                    let calls: Vec<usize> =
-                        prefix.setter(replaced).into_iter().chain(both).collect();
+                    let calls: Vec<usize> = prefix
+                        .definite_setter(replaced)
+                        .into_iter()
+                        .chain(both)
+                        .collect();
                     return Err(prefix.conflict(Reason::ReplacedTwice(both), &calls));
                 }
             }
@@ -136,7 +139,7 @@ impl<'a> Prefix<'a> {
     }
 
     /// Returns the call that set a value, if that call definitely took effect.
-    fn setter(&self, value: Symbol) -> Option<usize> {
+    fn definite_setter(&self, value: Symbol) -> Option<usize> {
         let setter = self.writes.setters[value as usize]?;
         let took_effect =
             self.return_time(setter).is_some() || self.values[value as usize].is_needed;
@@ -163,16 +166,16 @@ impl<'a> Prefix<'a> {
         let mut values_in_blocks = 0;
         if first_read.is_some() || replaced_by.is_some() {
             blocks.push(self.build_block(INITIAL_SYMBOL, &mut values_in_blocks)?);
-            // `values_definitely_set` omits the initial value, so omit that value here too.
+            // `definitely_set_count` omits the initial value, so omit that value here too.
             values_in_blocks -= 1;
         }
         for value in 0..self.values.len() as Symbol {
-            let setter = self.setter(value);
+            let setter = self.definite_setter(value);
             if setter.is_some_and(|setter| self.op(setter).required_value().is_none()) {
                 blocks.push(self.build_block(value, &mut values_in_blocks)?);
             }
         }
-        if values_in_blocks == self.values_definitely_set {
+        if values_in_blocks == self.definitely_set_count {
             Ok(blocks)
         } else {
             Err(self.cycle_conflict(&blocks))
@@ -196,11 +199,11 @@ impl<'a> Prefix<'a> {
         }
         for value in self.values_from(first) {
             let uses = self.values[value as usize];
-            if let Some(setter) = self.setter(value) {
+            if let Some(setter) = self.definite_setter(value) {
                 self.extend_block(&mut block, setter, setter)?;
             }
-            if let (Some(first), Some(last)) = (uses.first_read, uses.last_read) {
-                self.extend_block(&mut block, first as usize, last as usize)?;
+            if let (Some(first_read), Some(last_read)) = (uses.first_read, uses.last_read) {
+                self.extend_block(&mut block, first_read as usize, last_read as usize)?;
             }
             block.last_value = value;
             *values_in_blocks += 1;
@@ -291,7 +294,7 @@ impl<'a> Prefix<'a> {
             endpoints_left -= usize::from(is_between && is_endpoint(value));
             is_between
         });
-        between.filter_map(|value| self.setter(value))
+        between.filter_map(|value| self.definite_setter(value))
     }
 
     /// Returns the conflict for a cycle of compare-and-sets, in which each call needs the value
@@ -303,15 +306,15 @@ impl<'a> Prefix<'a> {
                 .for_each(|value| is_visited[value as usize] = true);
         }
         let mut all_values = 0..self.values.len() as Symbol;
-        let start =
-            all_values.find(|&value| !is_visited[value as usize] && self.setter(value).is_some());
+        let start = all_values
+            .find(|&value| !is_visited[value as usize] && self.definite_setter(value).is_some());
         let mut value = start.expect("some value is in no block");
         let mut cycle = Vec::new();
         // Follow each value to the value that it replaced, until a value repeats.
         while !std::mem::replace(&mut is_visited[value as usize], true) {
             cycle.push(value);
             let replaced = self
-                .setter(value)
+                .definite_setter(value)
                 .and_then(|setter| self.op(setter).required_value());
             value = replaced.expect("a value outside all blocks was set by a compare-and-set");
         }
@@ -319,7 +322,7 @@ impl<'a> Prefix<'a> {
         let cycle = &cycle[start.expect("the chain of values contains a cycle")..];
         let calls: Vec<usize> = cycle
             .iter()
-            .filter_map(|&value| self.setter(value))
+            .filter_map(|&value| self.definite_setter(value))
             .collect();
         self.conflict(Reason::Cycle, &calls)
     }
@@ -381,7 +384,7 @@ impl<'a> Prefix<'a> {
         let sort_keys = (0..self.writes.calls.len()).filter_map(|call| {
             let op = self.op(call);
             match op.written_value() {
-                Some(value) if self.setter(value).is_some() => {
+                Some(value) if self.definite_setter(value).is_some() => {
                     Some((positions[value as usize], false, call))
                 }
                 None if self.return_time(call).is_some() => {

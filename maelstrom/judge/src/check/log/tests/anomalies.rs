@@ -124,7 +124,7 @@ fn indeterminate_send_is_lost_only_if_it_took_effect() {
 }
 
 #[test]
-fn skip_between_polls_is_invalid() {
+fn skipping_a_message_between_polls_is_invalid() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]
                    0 ok send [[:send "x" [2 9]]]
@@ -155,7 +155,7 @@ fn process_must_not_poll_message_twice() {
 }
 
 #[test]
-fn skip_within_poll_is_invalid() {
+fn skipping_a_message_within_a_poll_is_invalid() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]
                    0 ok send [[:send "x" [2 9]]]
@@ -220,7 +220,7 @@ fn interleaved_sends_are_reported_but_valid() {
 }
 
 #[test]
-fn poll_before_send_is_invalid() {
+fn polling_a_message_before_it_is_sent_is_invalid() {
     assert_invalid(
         "G1c-realtime strong-PL-2-cycle-exists",
         r#"1 ok poll [[:poll {"x" [[0 7]]}]]
@@ -264,7 +264,7 @@ fn real_time_cycle_through_transaction_is_detected() {
 }
 
 #[test]
-fn transactions_must_not_poll_from_each_other() {
+fn transactions_must_not_poll_each_others_messages() {
     let invocations = "0 invoke txn []\n 1 invoke txn []\n";
     assert_invalid(
         "G1c PL-2-cycle-exists",

@@ -14,7 +14,7 @@ use crate::edn::Value;
 
 /// Returns a history in which process 0 sends three messages. Process 2 polls all three, and
 /// process 1 polls only the first. The lines in `rest` come next.
-fn after_first_poll(rest: &str) -> String {
+fn history_with_first_poll(rest: &str) -> String {
     format!(
         r#"0 ok send [[:send "x" [0 7]]]
            0 ok send [[:send "x" [1 8]]]
@@ -27,8 +27,8 @@ fn after_first_poll(rest: &str) -> String {
 }
 
 #[test]
-fn gaps_between_offsets_are_not_skips() {
-    let history = after_first_poll(r#"1 ok poll [[:poll {"x" [[1 8]]}]]"#)
+fn sparse_offsets_are_not_reported_as_skipped_messages() {
+    let history = history_with_first_poll(r#"1 ok poll [[:poll {"x" [[1 8]]}]]"#)
         .replace("[1 8]", "[1700000000001 8]")
         .replace("[2 9]", "[1800000000000 9]");
     assert_eq!(errors(&history), "");
@@ -39,7 +39,7 @@ fn gaps_between_offsets_are_not_skips() {
 #[test]
 fn poll_position_is_kept_if_key_stays_assigned() {
     let errors_after_assign = |kind: &str, keys: &str| {
-        errors(&after_first_poll(&format!(
+        errors(&history_with_first_poll(&format!(
             "1 {kind} assign {keys}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]"
         )))
     };
@@ -64,10 +64,10 @@ fn send_position_is_kept_if_key_stays_assigned() {
 }
 
 #[test]
-fn poll_resets_position_only_if_it_lists_the_key_without_messages() {
+fn position_is_reset_only_by_an_empty_entry_for_the_key() {
     let errors_after = |poll: &str| {
         let rest = format!("1 {poll}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]");
-        errors(&after_first_poll(&rest))
+        errors(&history_with_first_poll(&rest))
     };
     assert_eq!(errors_after("fail poll [[:poll]]"), "poll-skip");
     assert_eq!(errors_after("ok poll [[:poll {}]]"), "poll-skip");
@@ -79,7 +79,7 @@ fn poll_resets_position_only_if_it_lists_the_key_without_messages() {
 fn new_process_may_start_at_any_offset() {
     let rest = r#"1 info crash nil
                   6 ok poll [[:poll {"x" [[2 9]]}]]"#;
-    assert_eq!(errors(&after_first_poll(rest)), "");
+    assert_eq!(errors(&history_with_first_poll(rest)), "");
 }
 
 #[test]
@@ -156,11 +156,11 @@ fn uncheckable_history_is_reported_as_unknown() {
         (r#"1 ok poll [[:pull {}]]"#, "operation 3 has a value"),
         (r#"1 ok assign "x""#, "operation 3 has a value"),
     ];
-    for (poll, reason) in cases {
-        let analysis = analysis(&format!("{send}\n {poll}"));
-        assert_eq!(analysis.verdict(), Verdict::Unknown, "{poll}");
+    for (line, expected_text) in cases {
+        let analysis = analysis(&format!("{send}\n {line}"));
+        assert_eq!(analysis.verdict(), Verdict::Unknown, "{line}");
         let explanation = analysis.explanation().unwrap();
-        assert!(explanation.contains(reason), "{explanation}");
+        assert!(explanation.contains(expected_text), "{explanation}");
         assert!(analysis.to_edn().get("error").is_some());
     }
 }
@@ -209,7 +209,7 @@ fn hint_about_reversed_pairs_requires_matching_sends() {
 }
 
 #[test]
-fn poll_may_list_a_key_without_messages_if_the_key_is_read_later() {
+fn empty_poll_of_a_key_is_accepted_if_a_later_poll_has_messages() {
     let history = r#"1 ok poll [[:poll {"x" []}]]
                      0 ok send [[:send "x" [0 7]]]
                      1 ok poll [[:poll {"x" [[0 7]]}]]"#;

@@ -68,14 +68,14 @@ impl<M: Model> Search<'_, M> {
                 Some(calls) => calls,
                 None => config.used.candidates(self.call_index, config.layer),
             };
-            for call in candidate_calls {
+            for unanswered_index in candidate_calls {
                 let Some(used) = config
                     .used
-                    .with_call(&self.call_index.unanswered[call as usize])
+                    .with_call(&self.call_index.unanswered[unanswered_index as usize])
                 else {
                     continue;
                 };
-                let index_in_calls = self.call_index.unanswered[call as usize].call;
+                let index_in_calls = self.call_index.unanswered[unanswered_index as usize].call;
                 let op = self.calls[index_in_calls].op;
                 // If an answered call with the same operation is pending, it must be placed first.
                 if self
@@ -108,33 +108,35 @@ impl<M: Model> Search<'_, M> {
                         return false;
                     }
                     self.visited += 1;
-                    let mut next_config = config.clone();
-                    next_config.used = used.clone();
-                    next_config.state = Rc::new(state);
+                    let mut extended_config = config.clone();
+                    extended_config.used = used.clone();
+                    extended_config.state = Rc::new(state);
                     paths
                         .reached
-                        .entry(next_config.state.clone())
+                        .entry(extended_config.state.clone())
                         .or_default()
-                        .push(next_config.used.clone());
-                    next_config.new_calls.push(index_in_calls);
+                        .push(extended_config.used.clone());
+                    extended_config.new_calls.push(index_in_calls);
                     let (old_layer, old_placed_count) =
-                        (next_config.layer, next_config.placed.len());
-                    let next = self.place_reads(next_config);
+                        (extended_config.layer, extended_config.placed.len());
+                    let config_after_reads = self.place_reads(extended_config);
                     // If the unanswered call allowed a pending read to be placed, this path ends.
                     // The main search continues from the resulting configuration.
-                    if (next.layer, next.placed.len()) != (old_layer, old_placed_count) {
-                        frame.moves.push(next);
+                    if (config_after_reads.layer, config_after_reads.placed.len())
+                        != (old_layer, old_placed_count)
+                    {
+                        frame.moves.push(config_after_reads);
                         continue;
                     }
-                    for mut successor in self.moves(&next) {
+                    for mut successor in self.moves(&config_after_reads) {
                         if !self.is_dead_end(&successor) {
                             successor
                                 .new_calls
-                                .splice(..0, next.new_calls.iter().copied());
+                                .splice(..0, config_after_reads.new_calls.iter().copied());
                             frame.moves.push(successor);
                         }
                     }
-                    paths.current_paths.push(next);
+                    paths.current_paths.push(config_after_reads);
                 }
             }
         }

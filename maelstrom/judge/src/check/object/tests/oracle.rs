@@ -66,7 +66,7 @@ impl Model for Bag {
     }
 
     fn step(&self, state: &Vec<u8>, op: &QueueOp) -> Vec<Vec<u8>> {
-        let without_index = |position: usize| {
+        let without_item_at = |position: usize| {
             let mut next = state.clone();
             next.remove(position);
             next
@@ -80,10 +80,10 @@ impl Model for Bag {
             Err(Some(None)) => state.is_empty().then(Vec::new).into_iter().collect(),
             Err(Some(Some(item))) => {
                 let position = state.iter().position(|other| other == item);
-                position.map(without_index).into_iter().collect()
+                position.map(without_item_at).into_iter().collect()
             }
             Err(None) if state.is_empty() => vec![Vec::new()],
-            Err(None) => (0..state.len()).map(without_index).collect(),
+            Err(None) => (0..state.len()).map(without_item_at).collect(),
         }
     }
 }
@@ -91,11 +91,11 @@ impl Model for Bag {
 /// Returns whether the `remaining` calls can be linearized, starting from `state`. Tries every
 /// order.
 fn is_linearizable<M: Model>(model: &M, state: &M::State, remaining: &[&Call<M::Op>]) -> bool {
-    let Some(first_return) = remaining.iter().filter_map(|call| call.returned).min() else {
+    let Some(earliest_return) = remaining.iter().filter_map(|call| call.returned).min() else {
         return true;
     };
     (0..remaining.len())
-        .filter(|&next| remaining[next].invoked < first_return)
+        .filter(|&next| remaining[next].invoked < earliest_return)
         .any(|next| {
             let mut remaining = remaining.to_vec();
             let call = remaining.remove(next);
@@ -136,9 +136,9 @@ fn generate_calls<M: Model<Op: Clone>>(
         })
         .collect();
     let mut state = model.initial();
-    for (time, (_, call, event)) in events.into_iter().enumerate() {
+    for (time, (_, call, kind)) in events.into_iter().enumerate() {
         let is_unanswered = call % 4 == 3;
-        match event {
+        match kind {
             0 => calls[call].invoked = time,
             1 if !is_unanswered || rng.random_bool(0.5) => {
                 let op = respond(&state, &calls[call].op);
@@ -229,7 +229,7 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
 
 /// Asserts that the checker agrees with the brute-force search on many random histories of a queue
 /// or multiset. `peek` takes a state and returns the next item to be removed.
-fn assert_queue_matches_brute_force<M: Model<Op = QueueOp, State: Debug>>(
+fn assert_collection_matches_brute_force<M: Model<Op = QueueOp, State: Debug>>(
     model: &M,
     peek: impl Fn(&M::State) -> Option<u8>,
 ) {
@@ -263,12 +263,12 @@ fn assert_queue_matches_brute_force<M: Model<Op = QueueOp, State: Debug>>(
 
 #[test]
 fn queue_verdicts_match_brute_force() {
-    assert_queue_matches_brute_force(&Queue, |state| state.front().copied());
+    assert_collection_matches_brute_force(&Queue, |state| state.front().copied());
 }
 
 #[test]
 fn nondeterministic_model_verdicts_match_brute_force() {
-    assert_queue_matches_brute_force(&Bag, |state| state.first().copied());
+    assert_collection_matches_brute_force(&Bag, |state| state.first().copied());
 }
 
 #[test]

@@ -114,8 +114,8 @@ impl Read<'_, '_> {
             return;
         }
         for element in self.elements {
-            let writer = key_versions.writer(element);
-            let writer = writer.map(|append| &self.txns.all[append.node()]);
+            let append = key_versions.writer(element);
+            let writer = append.map(|append| &self.txns.all[append.node()]);
             let Some(writer) = writer.filter(|writer| writer.is_failed()) else {
                 continue;
             };
@@ -137,8 +137,8 @@ impl Read<'_, '_> {
         let Some(last) = self.elements.last() else {
             return;
         };
-        let writer = versions.writer_of_last_element(self.access, self.micro_op.key, last);
-        let Some(append) = writer.filter(|append| append.node() != self.access.node()) else {
+        let last_append = versions.writer_of_last_element(self.access, self.micro_op.key, last);
+        let Some(append) = last_append.filter(|append| append.node() != self.access.node()) else {
             return;
         };
         let writer = &self.txns.all[append.node()];

@@ -157,7 +157,7 @@ fn duplicate_element_is_detected() {
 }
 
 #[test]
-fn diverging_reads_are_incompatible() {
+fn diverging_reads_are_reported_as_incompatible_order() {
     let appends = ["[[:append x 1]]", "[[:append x 2]]"];
     let [a, b] = appends;
     assert_anomalies(

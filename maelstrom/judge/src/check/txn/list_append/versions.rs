@@ -82,7 +82,7 @@ impl<'h> ListVersions<'h> {
     /// Returns the length of the version that a read observed. This is the version that ends with
     /// the read's last element. Returns `None` if that element is not in the longest list. If the
     /// element appears there several times, its last position is used.
-    fn length_of(&self, read: &[Value]) -> Option<u32> {
+    fn version_length_for_read(&self, read: &[Value]) -> Option<u32> {
         let Some(last) = read.last() else {
             return Some(0);
         };
@@ -222,7 +222,7 @@ impl<'h> Versions<'h> {
                 let length = if is_prefix && !key.has_duplicates {
                     Some(read.len() as u32)
                 } else {
-                    key.length_of(read)
+                    key.version_length_for_read(read)
                 };
                 if let Some(length) = length {
                     let reader = Access::new(node, step);

@@ -62,7 +62,7 @@ fn write_skew_is_g2_and_allowed_under_snapshot_isolation() {
 }
 
 #[test]
-fn two_updates_of_one_version_are_lost_update() {
+fn updating_the_same_version_twice_is_a_lost_update() {
     let first = "[[:r x nil] [:w x 1]]";
     assert_anomalies(
         &[first, "[[:r x nil] [:w x 2]]"],
@@ -72,7 +72,7 @@ fn two_updates_of_one_version_are_lost_update() {
 }
 
 #[test]
-fn g1a_requires_write_that_definitely_failed() {
+fn g1a_is_reported_only_if_the_write_definitely_failed() {
     let write_to_y = "[[:w y 1]]";
     let reads = "[[:r y 1] [:r x 1]]";
     assert_anomalies(&["fail [[:w x 1]]", write_to_y, reads], &["G1a"]);
@@ -101,7 +101,7 @@ fn internal_inconsistency_is_detected() {
 }
 
 #[test]
-fn version_cycle_is_reported_and_discards_version_order() {
+fn version_cycle_is_reported_and_version_order_is_discarded() {
     let cycle = ["[[:r x 2] [:w x 1]]", "[[:r x 1] [:w x 2]]"];
     assert_anomalies(&cycle, &["G1c", "cyclic-versions"]);
     assert_anomalies(&["[[:r x nil] [:w x 1]]", "[[:r x 1] [:w x 2]]"], &[]);
@@ -131,7 +131,7 @@ fn stale_read_violates_only_real_time_models() {
 
 /// The two transactions touch different keys, so the dependency graph has no edges.
 #[test]
-fn empty_graph_is_unknown_unless_dependencies_are_required() {
+fn empty_graph_is_an_anomaly_only_if_dependencies_are_required() {
     let empty = check_under("serializable", &concurrent(&["[[:w x 1]]", "[[:w y 1]]"]));
     assert_eq!(empty.verdict(), Verdict::Unknown);
     assert_reports(
@@ -162,7 +162,7 @@ fn valid_history_has_no_anomalies_in_results() {
 }
 
 #[test]
-fn verdict_is_unknown_if_a_read_value_has_two_writers() {
+fn verdict_is_unknown_if_a_read_returns_a_value_written_twice() {
     let writes = ["[[:w x 1]]", "[[:w x 1]]"];
     let analysis = check_under(
         "serializable",

@@ -66,11 +66,11 @@ pub fn pivots_on_cycles(
             on_cycle[pivot] = reached[component_of[pivots[pivot].0]] & (1 << bit) != 0;
         }
     }
-    let on_cycle = pivots
+    let cyclic_pivots = pivots
         .iter()
         .zip(on_cycle)
         .filter(|(_, on_cycle)| *on_cycle);
-    on_cycle.map(|(&pivot, _)| pivot).collect()
+    cyclic_pivots.map(|(&pivot, _)| pivot).collect()
 }
 
 /// Reusable state for repeated breadth-first searches in one graph.

@@ -82,7 +82,7 @@ fn implied_classes_are_omitted() {
 }
 
 #[test]
-fn detour_through_a_g0_cycle_does_not_make_a_g2_nonadjacent() {
+fn g2_is_not_reported_as_g_nonadjacent_via_a_g0_detour() {
     // The cycle 0 → 1 → 3 → 0 is a G2, because its two anti-dependencies are adjacent. Inserting
     // the G0 cycle 1 → 2 → 1 would separate them, but would visit node 1 twice. The search must not
     // report that walk as a G-nonadjacent.

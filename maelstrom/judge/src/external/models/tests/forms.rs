@@ -21,7 +21,7 @@ struct Case {
     /// user).
     expected_text: String,
     /// The content of the history file.
-    text: String,
+    history_text: String,
 }
 
 fn cases() -> Vec<Case> {
@@ -39,8 +39,8 @@ fn cases() -> Vec<Case> {
     {
         let Some(header) = line.strip_prefix("| ") else {
             if let Some(case) = cases.last_mut() {
-                case.text += line;
-                case.text += "\n";
+                case.history_text += line;
+                case.history_text += "\n";
             }
             continue;
         };
@@ -60,7 +60,7 @@ fn cases() -> Vec<Case> {
             dialect,
             expected_verdict: verdict.to_owned(),
             expected_text: expected_text.concat(),
-            text: String::new(),
+            history_text: String::new(),
         });
     }
     cases
@@ -99,7 +99,7 @@ fn apply_option(option: &str, value: &str, options: &mut Options<'_>, dialect: &
 fn printed_options_reproduce_verdict_in_strict_mode() {
     let mut failures = Vec::new();
     for case in cases().into_iter().filter(|case| !case.options.strict) {
-        let transcript = Transcript::read_in(&case.dialect, case.text.as_bytes()).unwrap();
+        let transcript = Transcript::read_in(&case.dialect, case.history_text.as_bytes()).unwrap();
         // The method `dialect` returns the command-line options that `eddy check` would print.
         let printed_options = case.model.dialect(&transcript, &case.options);
         let (mut options, mut dialect) = (case.options.clone(), Dialect::default());
@@ -108,7 +108,7 @@ fn printed_options_reproduce_verdict_in_strict_mode() {
             let (option, value) = option[2..].split_once(' ').unwrap_or((&option[2..], ""));
             apply_option(option, value.trim_matches('\''), &mut options, &mut dialect);
         }
-        let outcome = Transcript::read_in(&dialect, case.text.as_bytes())
+        let outcome = Transcript::read_in(&dialect, case.history_text.as_bytes())
             .map(|transcript| case.model.check_transcript(&transcript, &options))
             .map(|analysis| (analysis.verdict().name(), analysis.explanation()));
         if !outcome
@@ -139,7 +139,7 @@ fn third_party_formats_get_expected_verdicts() {
         .into_iter()
         .filter_map(|mut case| {
             let transcript =
-                Transcript::read_in(&case.dialect, case.text.as_bytes()).expect(&case.name);
+                Transcript::read_in(&case.dialect, case.history_text.as_bytes()).expect(&case.name);
             let analysis = case.model.check_transcript(&transcript, &case.options);
             let verdict = analysis.verdict().name();
             case.options.verdicts_only = true;

@@ -338,7 +338,7 @@ fn unseen_message_gets_a_remark_about_final_polls() {
 }
 
 #[test]
-fn verdict_is_unknown_if_a_duplicated_message_was_sent_twice() {
+fn duplicate_in_a_poll_is_inconclusive_if_the_message_was_sent_twice() {
     // The poll returns message 5 at two offsets. That is an anomaly if 5 was sent once, but proves
     // nothing if it was sent twice.
     let send = |offset| format!("send [[:send 1 5]] -> [[:send 1 [{offset} 5]]];");

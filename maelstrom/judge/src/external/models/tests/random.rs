@@ -24,7 +24,7 @@ static OPERATION_TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 i
 ///
 /// In half of the histories, one operation is chosen to be faulty. If that operation is a read or a
 /// dequeue, its result comes from `wrong_result`.
-fn generate(
+fn generate_history(
     rng: &mut ChaCha8Rng,
     sample_request: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
     mut apply_operation: impl FnMut(&str, &Value) -> Value,
@@ -136,7 +136,7 @@ fn compare_collection_checkers(
             7 => Value::Nil,
             element => Value::from(element),
         };
-        let history = generate(rng, sample_request, apply_operation, wrong_result);
+        let history = generate_history(rng, sample_request, apply_operation, wrong_result);
         let attempts = possibly_effective_operations(name, &history);
         let search_result = object::check_attempts(&collection, &attempts, "it");
         let fast_verdict = find(name)
@@ -174,7 +174,7 @@ fn register_fast_path_agrees_with_the_full_check() {
             contents = to.clone();
             argument.clone()
         };
-        let history = generate(rng, sample_request, apply_operation, |rng| {
+        let history = generate_history(rng, sample_request, apply_operation, |rng| {
             rng.random_range(0..4).into()
         });
         // Setting `verdicts_only` enables the fast path.
@@ -242,7 +242,7 @@ fn set_checker_agrees_with_the_general_search() {
             let elements = (0..5).filter(|_| rng.random_bool(0.5));
             Value::vector(elements.collect::<Vec<i32>>())
         };
-        let history = generate(rng, sample_request, apply_operation, wrong_result);
+        let history = generate_history(rng, sample_request, apply_operation, wrong_result);
         let attempts = possibly_effective_operations("set", &history);
         let calls: Vec<_> = attempts
             .iter()

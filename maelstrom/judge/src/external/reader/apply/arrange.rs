@@ -152,13 +152,9 @@ impl Transcript {
                 (0, invocation) => invocation,
                 (function, _) => function,
             };
-            let has_response_field = !answer.is_absent() && entry.kind != Some(Kind::Invoke);
+            let has_answer = !answer.is_absent() && entry.kind != Some(Kind::Invoke);
             self.entries[position] = Entry {
-                value: if has_response_field {
-                    entry.value
-                } else {
-                    value
-                },
+                value: if has_answer { entry.value } else { value },
                 function,
                 ..entry
             };

@@ -94,7 +94,7 @@ impl Transcript {
     ///
     /// If entry `i` is a completion, `counterparts[i]` is the position of its invocation.
     pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
-        let mut is_status_cache: HashMap<u32, bool> = HashMap::default();
+        let mut is_status_by_function: HashMap<u32, bool> = HashMap::default();
         for (position, invocation) in counterparts.iter().enumerate() {
             let entry = self.entries[position];
             let Some(answer_position) = self.field_position(&entry, Field::Answer) else {
@@ -105,7 +105,7 @@ impl Transcript {
             }
             let is_status =
                 || (self.dialect).is_answer_a_status(self.cells.interned_text(entry.function));
-            if *is_status_cache
+            if *is_status_by_function
                 .entry(entry.function)
                 .or_insert_with(is_status)
             {

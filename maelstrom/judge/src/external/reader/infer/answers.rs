@@ -72,8 +72,8 @@ pub(crate) struct ResponseClassifier {
     may_have_explicit_success: bool,
     has_zero: bool,
     has_nil: bool,
-    /// A summary of the numeric responses, as `(min, max, are_codes)`. `are_codes` is true if every
-    /// number is an HTTP status code.
+    /// A summary of the numeric responses, as `(min, max, are_http_codes)`. `are_http_codes` is
+    /// true if every number is an HTTP status code.
     numeric_range: Option<(i64, i64, bool)>,
 }
 
@@ -145,7 +145,7 @@ impl ResponseClassifier {
                     .and_then(classify_http_status)
                     .map_or(Interpretation::StatusMessage, Interpretation::Known)
             }
-            _ if self.unknown_false_flag(&value, transcript).is_some() => {
+            _ if self.unrecognized_false_field(&value, transcript).is_some() => {
                 Interpretation::StatusMessage
             }
             _ => interpret_unrecognized(&value, transcript),
@@ -166,9 +166,9 @@ impl ResponseClassifier {
     }
 
     fn record_number(&mut self, number: i64) {
-        let (min, max, are_codes) = self.numeric_range.unwrap_or((number, number, true));
-        let are_codes = are_codes && classify_http_status(number).is_some();
-        self.numeric_range = Some((min.min(number), max.max(number), are_codes));
+        let (min, max, are_http_codes) = self.numeric_range.unwrap_or((number, number, true));
+        let are_http_codes = are_http_codes && classify_http_status(number).is_some();
+        self.numeric_range = Some((min.min(number), max.max(number), are_http_codes));
         self.has_zero |= number == 0;
         self.may_have_explicit_success = true;
     }
@@ -294,7 +294,7 @@ impl ResponseClassifier {
             .filter(is_unknown)
             .min_by_key(|answer| answer.as_int() == Some(0))?;
         let value = transcript.cells.value(answer);
-        if let Some(name) = self.unknown_false_flag(&value, transcript) {
+        if let Some(name) = self.unrecognized_false_field(&value, transcript) {
             let [success, ignore] =
                 ["success", "ignore"].map(|meaning| format_option("field", meaning, name));
             return Some(format!(
@@ -325,7 +325,7 @@ impl ResponseClassifier {
     /// Returns the name of an unrecognized field whose value is `false`. Such a field may be a
     /// success flag. Always returns `None` for functions other than lock operations and
     /// compare-and-set.
-    fn unknown_false_flag<'v>(
+    fn unrecognized_false_field<'v>(
         &self,
         answer: &'v Value,
         transcript: &Transcript,

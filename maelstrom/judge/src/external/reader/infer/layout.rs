@@ -35,9 +35,9 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     // A shape is the list of field names that an entry has. For each shape, look up the meanings of
     // those names.
     let meanings_by_shape = shape_meanings(table, dialect);
-    let is_operation_shape = |shape: &[Field]| {
+    let is_operation_shape = |meanings: &[Field]| {
         let fields = [Field::Process, Field::Function, Field::Value, Field::Answer];
-        fields.iter().any(|field| shape.contains(field))
+        fields.iter().any(|field| meanings.contains(field))
     };
     let holds_entry_types = |name: &u32| {
         let values = distinct_values_by_name(table, |shape, candidate| {
@@ -62,8 +62,8 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     let other_fields = || {
         let shapes = table.shapes.iter().zip(&meanings_by_shape);
         shapes
-            .filter(|(names, shape)| names.contains(&name) && is_operation_shape(shape))
-            .flat_map(|(names, shape)| names.iter().copied().zip(shape.iter().copied()))
+            .filter(|(names, meanings)| names.contains(&name) && is_operation_shape(meanings))
+            .flat_map(|(names, meanings)| names.iter().copied().zip(meanings.iter().copied()))
             .filter(|(other_name, _)| *other_name != name)
     };
     let function = other_fields().find(|(_, field)| *field == Field::Function);
@@ -98,9 +98,14 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
 /// There is one exception. If some entry has a start time (`Field::Start`) but no general timestamp
 /// (`Field::Time`), the end-time fields really hold times. They are then left unchanged.
 pub(super) fn revise_end_fields(table: &Table, dialect: &mut Dialect) {
-    let is_timed_by_start =
-        |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);
-    if !dialect.has_invocations() || shape_meanings(table, dialect).iter().any(is_timed_by_start) {
+    let has_start_but_no_time = |meanings: &Vec<Field>| {
+        meanings.contains(&Field::Start) && !meanings.contains(&Field::Time)
+    };
+    if !dialect.has_invocations()
+        || shape_meanings(table, dialect)
+            .iter()
+            .any(has_start_but_no_time)
+    {
         return;
     }
     for name in names_with_inferred_meaning(table, dialect, Field::End) {

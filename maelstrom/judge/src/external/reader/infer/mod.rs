@@ -167,10 +167,10 @@ fn recognize_entry_type(table: &Table, cell: Cell) -> Option<Kind> {
 }
 
 fn infer_entry_types(table: &Table, dialect: &mut Dialect) {
-    let word_with_kind =
+    let pair_with_entry_type =
         |cell: Cell| Some((table.cells.value(cell), recognize_entry_type(table, cell)?));
     let words = distinct_values_by_meaning(table, dialect, |field, _| field == Field::Kind);
-    let mut types: Vec<_> = words.into_iter().filter_map(word_with_kind).collect();
+    let mut types: Vec<_> = words.into_iter().filter_map(pair_with_entry_type).collect();
     // A status field can also mark an invocation, as in `"status": "started"`. But if the file has
     // a field for the start time, a status of 0 is a result code, which `recognize_entry_type`
     // would mistake for an invocation. In that case, consider only statuses that are words.
@@ -188,7 +188,7 @@ fn infer_entry_types(table: &Table, dialect: &mut Dialect) {
             statuses.filter(|status| !has_start_field || table.cells.as_name(*status).is_some());
         types.extend(
             statuses
-                .filter_map(word_with_kind)
+                .filter_map(pair_with_entry_type)
                 .filter(|(_, kind)| *kind == Kind::Invoke),
         );
     }

@@ -36,7 +36,7 @@ struct ResultFieldSummary {
 /// The values that occur in one status field, and the functions that use the field.
 #[derive(Clone, Debug)]
 struct StatusField {
-    answers: ResponseClassifier,
+    classifier: ResponseClassifier,
     /// The functions whose outcome this field determines. A function is included if it sets the
     /// field at least once, or if it is a compare-and-set. For any other function, the field is
     /// always `nil` and is ignored.
@@ -129,7 +129,7 @@ impl Transcript {
                     status.map(|status| {
                         OutcomeSignal::Status(
                             status
-                                .answers
+                                .classifier
                                 .meaning(field.value)
                                 .unwrap_or(AnswerKind::Indeterminate),
                         )
@@ -141,20 +141,24 @@ impl Transcript {
                 signals.set(entry, field, signal);
             }
         }
-        let word = self.find_unrecognized_value(&signals, |entry_signals| {
+        let unknown_word = self.find_unrecognized_value(&signals, |entry_signals| {
             OutcomeSignal::first_word_to_declare(entry_signals.iter().cloned())
         });
-        let error = self.find_unrecognized_value(&signals, |entry_signals| {
+        let unknown_error = self.find_unrecognized_value(&signals, |entry_signals| {
             OutcomeSignal::first_unrecognized_error(entry_signals.iter().cloned())
         });
-        self.notes
-            .extend(error.filter(|_| word.is_none()).as_ref().map(error_note));
+        self.notes.extend(
+            unknown_error
+                .filter(|_| unknown_word.is_none())
+                .as_ref()
+                .map(error_note),
+        );
         let unknown_word_hint =
-            word.map(|word| unknown_response_message("", &word, "in a flag or an error"));
+            unknown_word.map(|word| unknown_response_message("", &word, "in a flag or an error"));
         let mut first_hint = self.unknown_response_hint.take().or(unknown_word_hint);
-        for StatusField { answers, .. } in statuses.values() {
-            first_hint = first_hint.or_else(|| answers.unknown_response_hint(self, false));
-            cli_options.extend(answers.cli_options(self));
+        for StatusField { classifier, .. } in statuses.values() {
+            first_hint = first_hint.or_else(|| classifier.unknown_response_hint(self, false));
+            cli_options.extend(classifier.cli_options(self));
         }
         self.unknown_response_hint = first_hint;
         cli_options
@@ -193,13 +197,13 @@ impl Transcript {
                     continue;
                 }
                 let status = statuses.entry(field.name).or_insert_with(|| StatusField {
-                    answers: ResponseClassifier::new(
+                    classifier: ResponseClassifier::new(
                         self.cells.interned_text(field.name),
                         Payload::StatusOnly,
                     ),
                     functions: BTreeSet::new(),
                 });
-                status.answers.record(field.value, self);
+                status.classifier.record(field.value, self);
                 status.functions.insert(entry.function);
             }
         }
@@ -213,7 +217,7 @@ impl Transcript {
                 .filter(|status| may_be_rejected || status.functions.contains(&function))
             {
                 status.functions.insert(function);
-                status.answers.record(Cell::NIL, self);
+                status.classifier.record(Cell::NIL, self);
             }
         }
         statuses

@@ -89,10 +89,10 @@ impl Transcript {
     ///
     /// Without both times, all operations would overlap, and nearly every history would be valid.
     pub(in crate::external) fn missing_start_or_end_hint(&self) -> Option<String> {
-        let advice = "entries for whole operations need both times";
+        let requirement = "entries for whole operations need both times";
         if self.has_single_entry_operations && !self.has_end_times {
             return Some(format!(
-                "{advice}: name the second one with --field end=NAME"
+                "{requirement}: name the second one with --field end=NAME"
             ));
         }
         if !self.lacks_invocations {
@@ -124,12 +124,12 @@ impl Transcript {
                 format_option("field", "end", end_name),
             ];
             return Some(format!(
-                "{advice}; if they are {start_name:?} and {end_name:?}, use {start} {end}"
+                "{requirement}; if they are {start_name:?} and {end_name:?}, use {start} {end}"
             ));
         }
         let has_end =
             RawTime::parse(self.field_value(first, Field::End), None, &self.cells).is_some();
-        has_end.then(|| format!("{advice}: name the first one with --field start=NAME"))
+        has_end.then(|| format!("{requirement}: name the first one with --field start=NAME"))
     }
 
     /// Returns a hint for the user if the parser found no timestamps, but an unknown field may hold

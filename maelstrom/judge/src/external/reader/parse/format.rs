@@ -11,7 +11,7 @@ use crate::external::reader::infer::names::classify_field_name;
 const MAX_EXCERPT_LENGTH: usize = 40;
 
 /// The maximum number of lines of prose, such as a title, that may precede the first operation.
-const MAX_TITLE_LINES: usize = 20;
+const MAX_PROSE_LINES: usize = 20;
 
 /// Detects whether `text` is EDN or JSON by looking at its first operation. Skips any leading lines
 /// of prose. Returns the notation and the byte offset at which the history begins. An empty history
@@ -20,7 +20,7 @@ pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
     let mut start = 0;
     for line in [""]
         .into_iter()
-        .chain(text.split_inclusive('\n').take(MAX_TITLE_LINES))
+        .chain(text.split_inclusive('\n').take(MAX_PROSE_LINES))
     {
         start += line.len();
         let rest = text[start..].trim_start();
@@ -46,12 +46,13 @@ pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
 
 /// Detects whether `map`, a text that starts with `{`, is EDN or JSON.
 fn detect_map_notation(map: &str) -> Notation {
-    let key = map[1..].trim_start().strip_prefix('"');
-    let after_key = key.and_then(|key| Some(key.split_once('"')?.1));
+    let after_quote = map[1..].trim_start().strip_prefix('"');
+    let after_key = after_quote.and_then(|rest| Some(rest.split_once('"')?.1));
     // A colon after a string key usually means JSON. But in `{"type" :invoke}`, the colon follows a
     // space and starts a keyword, so that map is EDN.
-    let colon = after_key.and_then(|rest| Some((rest, rest.trim_start().strip_prefix(':')?)));
-    match colon {
+    let after_key_and_colon =
+        after_key.and_then(|rest| Some((rest, rest.trim_start().strip_prefix(':')?)));
+    match after_key_and_colon {
         Some((rest, value)) if rest.starts_with(':') || !value.starts_with(char::is_alphabetic) => {
             Notation::Json
         }

@@ -71,8 +71,8 @@ fn find_entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
     file.seek(SeekFrom::Start(offset))?;
     let mut bytes = Vec::new();
     file.take(SPLIT_SEARCH_BYTES).read_to_end(&mut bytes)?;
-    let line = bytes.windows(2).position(|pair| pair == b"\n{");
-    Ok(line.map(|line| offset + line as u64 + 1))
+    let newline_index = bytes.windows(2).position(|pair| pair == b"\n{");
+    Ok(newline_index.map(|index| offset + index as u64 + 1))
 }
 
 fn parse_second_half(path: &Path, start: u64, notation: Notation) -> Result<(Table, Position)> {

@@ -116,7 +116,7 @@ impl<'t> Scanner<'t> {
     pub fn read_entry(
         &mut self,
         cells: &mut Cells,
-        names: &mut FieldNameCache,
+        name_cache: &mut FieldNameCache,
         fields: &mut Fields,
     ) -> Result<bool, ParseError> {
         let Some(byte) = self.skip_to_next_entry()? else {
@@ -141,9 +141,9 @@ impl<'t> Scanner<'t> {
         }
         self.reader.position.byte_offset += 1;
         for field_index in 0.. {
-            let field_name = match names.by_position.get(field_index) {
+            let field_name = match name_cache.by_position.get(field_index) {
                 Some((text, field_name)) if self.reader.skip_prefix(text) => *field_name,
-                _ => match self.read_field_name(cells, names, field_index)? {
+                _ => match self.read_field_name(cells, name_cache, field_index)? {
                     Some(field_name) => field_name,
                     None if self.reader.skip_prefix(b"}") => break,
                     None => {
@@ -158,7 +158,7 @@ impl<'t> Scanner<'t> {
             // it if the field has one of Jepsen's standard names, such as `value`.
             if !has_process_or_function && rank < Rank::Jepsen && self.try_enter_list(field)? {
                 self.is_in_document = true;
-                return self.read_entry(cells, names, fields);
+                return self.read_entry(cells, name_cache, fields);
             }
             let value = self
                 .reader
@@ -187,8 +187,11 @@ impl<'t> Scanner<'t> {
                 ..start
             };
             let mut scanner = Scanner::new(&edn, Notation::Edn, (text_position, false));
-            let entry =
-                scanner.read_entry(cells, names.edn_field_cache.get_or_insert_default(), fields);
+            let entry = scanner.read_entry(
+                cells,
+                name_cache.edn_field_cache.get_or_insert_default(),
+                fields,
+            );
             entry.map_err(|error| ParseError {
                 offset: start.byte_offset,
                 message: format!("the field \"edn\": {}", error.message),
@@ -238,8 +241,11 @@ impl<'t> Scanner<'t> {
     /// Skips the remaining fields of a wrapper document after a list of entries has ended. If one
     /// of those fields holds another list of entries, stops inside that list.
     fn skip_rest_of_document(&mut self) -> Result<(), ParseError> {
-        let (mut cells, mut names) = (Cells::default(), FieldNameCache::default());
-        while self.read_field_name(&mut cells, &mut names, 0)?.is_some() {
+        let (mut cells, mut name_cache) = (Cells::default(), FieldNameCache::default());
+        while self
+            .read_field_name(&mut cells, &mut name_cache, 0)?
+            .is_some()
+        {
             if self.try_enter_list(Field::Other)? {
                 return Ok(());
             }
@@ -253,7 +259,7 @@ impl<'t> Scanner<'t> {
     fn read_field_name(
         &mut self,
         cells: &mut Cells,
-        names: &mut FieldNameCache,
+        name_cache: &mut FieldNameCache,
         field_index: usize,
     ) -> Result<Option<FieldName>, ParseError> {
         let (rest, line) = (self.reader.rest(), self.reader.position.line);
@@ -267,7 +273,7 @@ impl<'t> Scanner<'t> {
                 Notation::Json => "this is not JSON: a field needs a name".to_owned(),
             }));
         }
-        let field_name = *names.by_cell.entry(value).or_insert_with(|| {
+        let field_name = *name_cache.by_cell.entry(value).or_insert_with(|| {
             let name = cells.value(value).to_prose();
             let name = name.trim().trim_start_matches(':');
             FieldName {
@@ -285,9 +291,9 @@ impl<'t> Scanner<'t> {
             && self.reader.peek().is_some()
             && self.reader.position.line == line
         {
-            match names.by_position.get_mut(field_index) {
+            match name_cache.by_position.get_mut(field_index) {
                 Some(cached) => *cached = (text.into(), field_name),
-                None => names.by_position.push((text.into(), field_name)),
+                None => name_cache.by_position.push((text.into(), field_name)),
             }
         }
         Ok(Some(field_name))

@@ -34,16 +34,16 @@ pub(in crate::external) fn parse(
     notation: Option<Notation>,
     source: &mut dyn Read,
 ) -> Result<Table> {
-    let chunks = ChunkBuffer::read_first(source)?;
+    let buffer = ChunkBuffer::read_first(source)?;
     let (notation, start) = match notation {
         Some(notation) => (notation, 0),
-        None => format::detect(chunks.text(0)?)?,
+        None => format::detect(buffer.text(0)?)?,
     };
     // The text before `start` is prose, such as a title.
-    let title_lines = encoding::count_line_endings(&chunks.bytes[..start]);
-    let (table, _) = chunks.parse_entries(source, notation, start)?;
+    let prose_line_count = encoding::count_line_endings(&buffer.bytes[..start]);
+    let (table, _) = buffer.parse_entries(source, notation, start)?;
     Ok(Table {
-        skipped_line_count: title_lines,
+        skipped_line_count: prose_line_count,
         ..table
     })
 }
@@ -57,12 +57,12 @@ pub(super) struct ChunkBuffer {
 impl ChunkBuffer {
     /// Reads the first chunk.
     pub fn read_first(source: &mut dyn Read) -> Result<ChunkBuffer> {
-        let mut chunks = ChunkBuffer {
+        let mut buffer = ChunkBuffer {
             bytes: Vec::new(),
             is_at_eof: false,
         };
-        chunks.read_more(source)?;
-        Ok(chunks)
+        buffer.read_more(source)?;
+        Ok(buffer)
     }
 
     /// Appends another chunk to the buffer. If the buffer already holds more than a chunk (part of
@@ -119,7 +119,7 @@ impl ChunkBuffer {
                 - encoding::count_line_endings(&self.bytes[..text_position.byte_offset]);
             let text = self.text(lines_before)?;
             let mut scanner = Scanner::new(text, notation, position);
-            let end = loop {
+            let scan_result = loop {
                 // `read_entry` returns `false` at the end of the text.
                 match scanner.read_entry(&mut table.cells, &mut names, &mut fields) {
                     Ok(true) => {}
@@ -131,7 +131,7 @@ impl ChunkBuffer {
             };
             let (text_position, _) = &mut position;
             if self.is_at_eof {
-                let end = end.map_err(|parse_error| {
+                let end_position = scan_result.map_err(|parse_error| {
                     let consumed = text
                         .as_bytes()
                         .get(text_position.byte_offset..parse_error.offset);
@@ -139,7 +139,7 @@ impl ChunkBuffer {
                         + encoding::count_line_endings(consumed.unwrap_or_default());
                     error_at_line(line, parse_error.message)
                 })?;
-                return Ok((table, end));
+                return Ok((table, end_position));
             }
             // Drop the parsed text. The rest may be the start of an entry that continues in the
             // next chunk.
@@ -149,7 +149,7 @@ impl ChunkBuffer {
                 return Err(entry_too_long_error(
                     &self.bytes,
                     text_position.line,
-                    end.err(),
+                    scan_result.err(),
                 ));
             }
             self.read_more(source)?;

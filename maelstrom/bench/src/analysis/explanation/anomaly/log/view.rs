@@ -28,12 +28,16 @@ impl<'a> LogView<'a> {
             for micro_op in operation.value.as_seq().unwrap_or_default() {
                 // A send is `[:send key [offset message]]`, and a poll is `[:poll {key [[offset message] ...]}]`.
                 match micro_op.as_seq() {
-                    Some([_, op_key, record]) if op_key == key => {
-                        sent_messages.extend(parse_record(record))
+                    Some([_, op_key, pair]) if op_key == key => {
+                        sent_messages.extend(parse_offset_and_message(pair))
                     }
                     Some([_, logs]) => {
                         let log = logs.as_map().and_then(|logs| logs.get(key)?.as_seq());
-                        polled_messages.extend(log.into_iter().flatten().filter_map(parse_record));
+                        polled_messages.extend(
+                            log.into_iter()
+                                .flatten()
+                                .filter_map(parse_offset_and_message),
+                        );
                     }
                     _ => {}
                 }
@@ -103,8 +107,8 @@ pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
 }
 
 /// Parses an `[offset message]` pair.
-fn parse_record(record: &Value) -> Option<(i64, &Value)> {
-    match record.as_seq()? {
+fn parse_offset_and_message(pair: &Value) -> Option<(i64, &Value)> {
+    match pair.as_seq()? {
         [offset, message] => Some((offset.as_int()?, message)),
         _ => None,
     }

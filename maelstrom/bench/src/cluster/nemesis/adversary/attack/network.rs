@@ -94,9 +94,9 @@ impl Attack {
     pub(super) fn apply_cut(&mut self, cx: &mut FaultContext<'_>) {
         self.blocked_links = match self.round.cut {
             Cut::Victim { .. } => {
-                let isolated_first =
+                let nodes_with_isolated_first =
                     [self.isolated_nodes.clone(), self.connected_nodes(cx)].concat();
-                split_nodes(&isolated_first, self.isolated_nodes.len())
+                split_nodes(&nodes_with_isolated_first, self.isolated_nodes.len())
             }
             Cut::RandomLinks => self.choose_random_links(cx),
             Cut::Heal => Blocked::new(),
@@ -108,16 +108,16 @@ impl Attack {
     }
 
     fn choose_random_links(&mut self, cx: &FaultContext<'_>) -> Blocked {
-        let (mut blocked, mut links) = (Blocked::new(), 0);
+        let (mut blocked, mut link_count) = (Blocked::new(), 0);
         for a in 0..cx.nodes.len() {
             for b in (0..a).filter(|_| self.rng.random()) {
                 blocked.entry(a).or_default().insert(b);
                 blocked.entry(b).or_default().insert(a);
-                links += 1;
+                link_count += 1;
             }
         }
-        if links > 0 {
-            let links = counted(links, "link");
+        if link_count > 0 {
+            let links = counted(link_count, "link");
             self.record_description("cut", format!("Cut {links} at random, and no other."));
         }
         blocked

@@ -72,13 +72,14 @@ impl Query for AgreementQuery {
         let (key, writes) = &self.keys[position];
         let last_write = writes.iter().rfind(|write| write.is_acknowledged)?;
         let describe = |(node, value): (usize, &Json)| {
-            let origin = writes.iter().find(|write| *value == write.value);
-            let origin = origin.map(|write| format!(" (written on {})", node_names[write.node]));
+            let matching_write = writes.iter().find(|write| *value == write.value);
+            let written_on =
+                matching_write.map(|write| format!(" (written on {})", node_names[write.node]));
             let value = short_excerpt(&value.to_string());
             format!(
                 "{} had value {value}{}",
                 node_names[node],
-                origin.unwrap_or_default()
+                written_on.unwrap_or_default()
             )
         };
         let text = match self.values_at(position).find(|(_, value)| value.is_null()) {

@@ -111,19 +111,19 @@ impl Query for LogQuery {
         Some(progress.missing.len() as u64)
     }
 
-    fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy> {
+    fn discrepancy(&self, node: usize, node_names: &[String]) -> Option<Discrepancy> {
         let missing = &self.progress_by_node.get(&node)?.missing;
         let first @ (offset, message) = missing.first()?;
         let mut all_progress = self.progress_by_node.iter();
         // Look for another node that did return the message.
         let holder = all_progress.find(|(_, progress)| !progress.missing.contains(first));
-        let (kind, holder_clause) = describe_holder(holder.map(|(holder, _)| &names[*holder]));
+        let (kind, holder_clause) = describe_holder(holder.map(|(holder, _)| &node_names[*holder]));
         Some(Discrepancy {
             kind,
             count: missing.len() as u64,
             text: format!(
                 "no poll on {} returned message {message} of key {}, which was acknowledged at offset {offset}, and {holder_clause}",
-                names[node], self.key
+                node_names[node], self.key
             ),
         })
     }

@@ -15,7 +15,7 @@ use crate::check::findings::{Example, Findings, cite_without_process};
 const TOLERANCE: Duration = Duration::from_millis(2);
 
 /// The lengths of the time windows that `find_excess_work` examines.
-const WINDOWS: [Duration; 3] = [
+const WINDOW_LENGTHS: [Duration; 3] = [
     Duration::from_millis(500),
     Duration::from_secs(2),
     Duration::from_secs(8),
@@ -127,7 +127,7 @@ fn find_excess_concurrency(
 /// Finds a time window in which the worker did more work than its slots allow. The *work* in a window is the total
 /// service time of the jobs that both arrived and ended within that window.
 fn find_excess_work(worker: &str, executions: &[&Execution<'_>], slots: u64) -> Option<Example> {
-    for window in WINDOWS {
+    for window in WINDOW_LENGTHS {
         let step = window / 2;
         let mut work: BTreeMap<u128, Duration> = BTreeMap::new();
         for execution in executions {
@@ -144,8 +144,8 @@ fn find_excess_work(worker: &str, executions: &[&Execution<'_>], slots: u64) -> 
             }
         }
         for (k, work) in work {
-            let capacity = window.saturating_mul(u32::try_from(slots).unwrap_or(u32::MAX));
-            if work > capacity + TOLERANCE.saturating_mul(slots as u32) {
+            let max_work = window.saturating_mul(u32::try_from(slots).unwrap_or(u32::MAX));
+            if work > max_work + TOLERANCE.saturating_mul(slots as u32) {
                 let start_secs = step.as_secs_f64() * k as f64;
                 return Some(Example::new(
                     format!(
@@ -153,7 +153,7 @@ fn find_excess_work(worker: &str, executions: &[&Execution<'_>], slots: u64) -> 
                          slots can do {} ms",
                         start_secs + window.as_secs_f64(),
                         work.as_millis(),
-                        capacity.as_millis()
+                        max_work.as_millis()
                     ),
                     [],
                 ));

@@ -191,7 +191,7 @@ fn refused_job_must_not_run() {
 }
 
 #[test]
-fn missing_final_report_is_an_anomaly() {
+fn timed_out_final_report_is_an_anomaly() {
     let timed_out_report = "1 invoke executed {:node \"n1\"} :final? true\n\
                   1 fail executed {:node \"n1\"} :final? true :error :net-timeout\n";
     let entries = job(0, "j1", 2, "n1", 0, 12);

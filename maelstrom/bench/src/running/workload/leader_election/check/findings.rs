@@ -13,12 +13,14 @@ use crate::workload::findings::example_at;
 
 /// Reports every term for which the replies name more than one leader.
 pub(super) fn report_two_leaders_in_one_term(findings: &mut Findings, replies: &[Reply<'_>]) {
-    let mut leaders: BTreeMap<&Value, BTreeMap<&str, &Reply<'_>>> = BTreeMap::new();
+    let mut leaders_by_term: BTreeMap<&Value, BTreeMap<&str, &Reply<'_>>> = BTreeMap::new();
     for reply in replies {
-        let leaders = leaders.entry(reply.term).or_default();
+        let leaders = leaders_by_term.entry(reply.term).or_default();
         leaders.entry(reply.leader).or_insert(reply);
     }
-    let examples = leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
+    let examples = leaders_by_term
+        .iter()
+        .filter(|(_, leaders)| leaders.len() > 1);
     let examples = examples.map(|(term, leaders)| {
         let descriptions = leaders.iter().map(|(leader, reply)| {
             let location = cite_without_process(reply.completion);
@@ -43,15 +45,15 @@ pub(super) fn report_split_brain(findings: &mut Findings, tenures: &[Tenure], hi
                 continue;
             };
             let describe_tenure = |tenure: &Tenure| {
-                let locate_claim = |index: usize| {
+                let cite_claim = |index: usize| {
                     history
                         .get(index)
                         .map(cite_without_process)
                         .unwrap_or_default()
                 };
                 let (first, last) = (
-                    locate_claim(tenure.first_claim),
-                    locate_claim(tenure.last_claim),
+                    cite_claim(tenure.first_claim),
+                    cite_claim(tenure.last_claim),
                 );
                 let Tenure { leader, term, .. } = tenure;
                 format!(

@@ -151,7 +151,7 @@ fn as_millis_f64(duration: Duration) -> f64 {
 
 /// Returns a chart of the tenures over time, in which overlapping tenures are marked as errors.
 fn chart(tenures: &[Tenure]) -> Chart {
-    let overlaps = |tenure: &Tenure| {
+    let overlaps_another = |tenure: &Tenure| {
         let mut others = tenures.iter();
         others.any(|other| tenures::overlap(tenure, other).is_some())
     };
@@ -161,7 +161,7 @@ fn chart(tenures: &[Tenure]) -> Chart {
         from: tenure.from,
         // `to` can precede `from`, for example if the tenure has only one claim.
         to: tenure.to.max(tenure.from),
-        wrong: overlaps(tenure),
+        wrong: overlaps_another(tenure),
     });
     Chart::Spans {
         title: "Tenures".to_owned(),

@@ -86,7 +86,7 @@ fn possible_but_unproven_overlap_is_not_split_brain() {
 }
 
 #[test]
-fn split_brain_is_measured_but_valid_if_allowed() {
+fn allowed_split_brain_is_valid_but_still_measured() {
     let overlapping = queries(&["n0 n0 1", "n1 n1 2", "n0 n0 1", "n1 n1 2"]);
     let analysis = check_with(&overlapping, true);
     assert_eq!(analysis.verdict(), Verdict::Valid);
@@ -102,7 +102,7 @@ fn term_must_have_only_one_leader() {
 }
 
 #[test]
-fn node_term_must_not_decrease() {
+fn term_reported_by_one_node_must_not_decrease() {
     let decreasing = queries(&["n0 n1 2", "n0 n0 1"]);
     assert_eq!(anomalies(&check(&decreasing)), ["term-went-back"]);
     // Terms are compared per node, so n2 may report term 1 after other nodes have reported term 2.
@@ -153,7 +153,7 @@ fn leader_must_report_itself_as_leader() {
 }
 
 #[test]
-fn malformed_reply_finding_includes_the_error() {
+fn finding_for_a_malformed_reply_includes_the_error() {
     let text = "0 invoke leader \"n0\"\n\
                 0 info leader \"n0\" :error \"indeterminate: field term is missing in {}\" \
                 :exception {:via [{:type clojure.lang.ExceptionInfo}]}";
@@ -174,7 +174,7 @@ fn verdict_is_unknown_without_replies() {
 }
 
 #[test]
-fn verdict_is_unknown_without_a_leader() {
+fn verdict_is_unknown_without_a_claim() {
     let without_claim = queries(&["n0 n1 1", "n2 n1 1"]);
     assert_eq!(check(&without_claim).verdict(), Verdict::Unknown);
     let with_claim = without_claim + &queries(&["n1 n1 1"]);

@@ -24,7 +24,7 @@ pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<
                 .collect();
             let values = || final_reads.iter().map(|read| read.integer_field(field));
             if let (Some(min), Some(max)) = (values().min(), values().max())
-                && max - min > indeterminate_quantity(ledger, product)
+                && max - min > quantity_with_unknown_outcome(ledger, product)
             {
                 examples.push(disagreement_example(
                     &format!("the {subject} of {product}"),
@@ -35,7 +35,9 @@ pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<
     }
     for (id, order) in &ledger.orders {
         let attempts = &order.attempts;
-        if attempts.has_unknown_outcome() || has_indeterminate_payment(ledger, &order.payments) {
+        if attempts.has_unknown_outcome()
+            || has_payment_with_unknown_outcome(ledger, &order.payments)
+        {
             continue;
         }
         let final_reads = order.status_reads.iter();
@@ -75,7 +77,7 @@ fn report_unanswered_reads(findings: &mut Findings, history: &History) {
 }
 
 /// Returns the total quantity of `product` in the orders and restocks that have an unknown outcome.
-fn indeterminate_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
+fn quantity_with_unknown_outcome(ledger: &Ledger<'_>, product: &str) -> i64 {
     let orders = ledger
         .orders
         .values()
@@ -89,7 +91,7 @@ fn indeterminate_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
         + restocks.map(|restock| restock.quantity).sum::<i64>()
 }
 
-fn has_indeterminate_payment(ledger: &Ledger<'_>, payments: &[&str]) -> bool {
+fn has_payment_with_unknown_outcome(ledger: &Ledger<'_>, payments: &[&str]) -> bool {
     let mut payments = payments.iter().filter_map(|id| ledger.payments.get(id));
     payments.any(|payment| payment.attempts.has_unknown_outcome())
 }

@@ -150,8 +150,8 @@ impl OrderAnomalies {
                 });
             }
         }
-        for (payment, entry) in &order_payments.payments {
-            self.check_payment_replies(order_payments, payment, entry);
+        for (payment, payment_record) in &order_payments.payments {
+            self.check_payment_replies(order_payments, payment, payment_record);
         }
     }
 
@@ -160,10 +160,10 @@ impl OrderAnomalies {
         &mut self,
         order_payments: &OrderPayments<'_, '_>,
         payment: &str,
-        entry: &Payment<'_>,
+        payment_record: &Payment<'_>,
     ) {
         let (id, order) = (order_payments.id, order_payments.order);
-        let attempts = entry.attempts.0.iter();
+        let attempts = payment_record.attempts.0.iter();
         let replies = attempts
             .filter_map(|attempt| Some((attempt.invocation_index(), attempt.ok_completion()?)));
         let replies: Vec<(HistoryIndex, &Operation)> = replies.collect();
@@ -227,8 +227,12 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
     fn payment_captured_before(&self, index: HistoryIndex) -> Option<(&'l str, &'a Operation)> {
         let acceptance = self.order.evidence_for(Decision::Accepted);
         let is_accepted = acceptance.is_some_and(|evidence| evidence.completion.index < index);
-        for (payment, entry) in &self.payments {
-            let replies = entry.attempts.0.iter().filter_map(Attempt::ok_completion);
+        for (payment, payment_record) in &self.payments {
+            let replies = payment_record
+                .attempts
+                .0
+                .iter()
+                .filter_map(Attempt::ok_completion);
             for reply in replies.filter(|reply| reply.index < index) {
                 match reply_status(reply) {
                     "paid" => return Some((payment, reply)),
@@ -245,8 +249,12 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
 
     /// Returns the ID of every payment that was reported as paid, together with the first reply that reported it.
     fn payments_reported_as_paid(&self) -> Vec<(&'l str, &'a Operation)> {
-        let payments = self.payments.iter().flat_map(|&(payment, entry)| {
-            let replies = entry.attempts.0.iter().filter_map(Attempt::ok_completion);
+        let payments = self.payments.iter().flat_map(|&(payment, payment_record)| {
+            let replies = payment_record
+                .attempts
+                .0
+                .iter()
+                .filter_map(Attempt::ok_completion);
             replies.map(move |reply| (payment, reply))
         });
         let statuses = self.order.status_reads.iter().map(|read| read.completion);
@@ -267,9 +275,10 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
     /// Returns whether `payment` may have taken effect on this order before the history index `index`.
     fn may_have_taken_effect(&self, payment: &str, index: HistoryIndex) -> bool {
         let mut payments = self.payments.iter();
-        let entry = payments.find(|(id, entry)| *id == payment && entry.order == self.id);
-        entry.is_some_and(|(_, entry)| {
-            let earliest_index = entry.attempts.earliest_effect_index();
+        let payment_record =
+            payments.find(|(id, payment_record)| *id == payment && payment_record.order == self.id);
+        payment_record.is_some_and(|(_, payment_record)| {
+            let earliest_index = payment_record.attempts.earliest_effect_index();
             earliest_index.is_some_and(|earliest_index| earliest_index < index)
         })
     }

@@ -32,9 +32,9 @@ struct Call {
     /// always 0.
     result: i64,
     /// The position of the invocation in the history.
-    invoked: usize,
+    invoked_at: usize,
     /// The position of the completion in the history.
-    returned: usize,
+    returned_at: usize,
 }
 
 /// The sequential specification of a shop.
@@ -75,10 +75,10 @@ impl Shop {
 /// Returns whether the `remaining` calls are linearizable, starting from the state `shop`. Tries every sequence of the
 /// calls that respects real time.
 fn is_linearizable(shop: &Shop, remaining: &[Call]) -> bool {
-    let Some(first_return) = remaining.iter().map(|call| call.returned).min() else {
+    let Some(first_return) = remaining.iter().map(|call| call.returned_at).min() else {
         return true;
     };
-    let may_be_next = |call: &Call| call.invoked < first_return;
+    let may_be_next = |call: &Call| call.invoked_at < first_return;
     (0..remaining.len())
         .filter(|i| may_be_next(&remaining[*i]))
         .any(|next| {
@@ -92,7 +92,7 @@ fn is_linearizable(shop: &Shop, remaining: &[Call]) -> bool {
 /// Generates a request. The product and the quantity are derived from the ID. There are only a few IDs, so some
 /// requests are repeated.
 fn request() -> impl Strategy<Value = Request> {
-    let request = |f, id_count: usize| {
+    let request_with = |f, id_count: usize| {
         (0..id_count).prop_map(move |id| Request {
             f,
             id,
@@ -100,13 +100,13 @@ fn request() -> impl Strategy<Value = Request> {
             quantity: 1 + (id as i64 * 7) % 4,
         })
     };
-    let orders = || request("order", 9);
+    let orders = || request_with("order", 9);
     // `orders()` appears twice, so that half of the requests are orders.
     prop_oneof![
-        request("restock", 6),
+        request_with("restock", 6),
         orders(),
         orders(),
-        request("stock", 2)
+        request_with("stock", 2)
     ]
 }
 
@@ -134,16 +134,16 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
         let blank_call = |(request, _): &(Request, _)| Call {
             request: *request,
             result: 0,
-            invoked: 0,
-            returned: 0,
+            invoked_at: 0,
+            returned_at: 0,
         };
         let mut calls: Vec<Call> = samples.iter().map(blank_call).collect();
         for (position, (_, call_index, phase)) in events.into_iter().enumerate() {
             let call = &mut calls[call_index];
             match phase {
-                0 => call.invoked = position,
+                0 => call.invoked_at = position,
                 1 => call.result = shop.execute(call.request),
-                _ => call.returned = position,
+                _ => call.returned_at = position,
             }
         }
         for (index, result) in corruptions {
@@ -186,8 +186,8 @@ fn to_history_text(calls: &[Call]) -> String {
         };
         let line =
             |kind, result| format!("{process} {kind} {f} {{{request} :node \"n0\" {result}}}\n");
-        lines.insert(call.invoked, line("invoke", ""));
-        lines.insert(call.returned, line("ok", &result));
+        lines.insert(call.invoked_at, line("invoke", ""));
+        lines.insert(call.returned_at, line("ok", &result));
     }
     lines.into_values().collect()
 }

@@ -113,20 +113,20 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
     for restock in ledger.restocks.values() {
         // A client may retry a request, so there can be several attempts. Skip the restock if every attempt definitely
         // failed.
-        let Some(first_invocation) = restock.attempts.earliest_effect_index() else {
+        let Some(first_invocation_index) = restock.attempts.earliest_effect_index() else {
             continue;
         };
         let replies = restock.attempts.0.iter().filter_map(Attempt::ok_completion);
         match replies.min_by_key(|reply| reply.index) {
             Some(reply) => {
                 let op = StockOp::Restock(restock.quantity);
-                add_call(restock.product, op, first_invocation, reply);
+                add_call(restock.product, op, first_invocation_index, reply);
             }
             None => excluded_products.push(restock.product),
         }
     }
     for order in ledger.orders.values() {
-        let Some(first_invocation) = order.attempts.earliest_effect_index() else {
+        let Some(first_invocation_index) = order.attempts.earliest_effect_index() else {
             continue;
         };
         for line in &order.lines {
@@ -140,7 +140,12 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
                 Decision::Rejected if all_orders_have_one_line => StockOp::Reject(line.quantity),
                 Decision::Rejected => continue,
             };
-            add_call(line.product, op, first_invocation, evidence.completion);
+            add_call(
+                line.product,
+                op,
+                first_invocation_index,
+                evidence.completion,
+            );
         }
     }
     for (product, reads) in &ledger.stock_reads {

@@ -85,9 +85,9 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     let untested_reason = (accepted_count == 0).then(|| {
         format!("no order was accepted ({rejected_count} were rejected): nothing was sold, so nothing was tested")
     });
-    let latencies = history.ok_latencies(Some("order"));
+    let order_latencies = history.ok_latencies(Some("order"));
     let latency_metric =
-        |name: &str, quantile| optional_metric(name, latencies.quantile_ms(quantile));
+        |name: &str, quantile| optional_metric(name, order_latencies.quantile_ms(quantile));
     let mut report = Report::new(&findings, untested_reason, charts(history, &ledger));
     // A `Figure` is a named metric.
     report.metrics = vec![

@@ -140,21 +140,21 @@ fn stock_read_must_be_within_bounds() {
         );
     }
     // An order with an unknown outcome may or may not have been accepted.
-    let unknown_order = "0 order o2 p0:2";
+    let timed_out_order = "0 order o2 p0:2";
     for stock in ["1", "3"] {
         let read = format!("1 stock p0 => {stock}");
-        assert_valid(&[prefix[0], prefix[1], unknown_order, &read]);
+        assert_valid(&[prefix[0], prefix[1], timed_out_order, &read]);
     }
     assert_eq!(
-        anomalies(&[prefix[0], prefix[1], unknown_order, "1 stock p0 => 0"]),
+        anomalies(&[prefix[0], prefix[1], timed_out_order, "1 stock p0 => 0"]),
         ["stock-out-of-bounds"]
     );
 }
 
 #[test]
-fn individually_valid_reads_may_contradict_each_other() {
+fn individually_valid_reads_must_also_be_mutually_consistent() {
     // The restock is concurrent with both reads. If the first read sees the restock, the second read must see it too.
-    let stock_value =
+    let stock_read_edn =
         |node: u32, result: &str| format!("{{:product \"p0\" :node \"n{node}\" {result}}}");
     let restock = "{:restock \"r1\" :product \"p0\" :quantity 5 :node \"n0\"}";
     let analyze_with = |first_read: u32, second_read: u32| {
@@ -163,15 +163,15 @@ fn individually_valid_reads_may_contradict_each_other() {
             "2 ok order {:order \"o9\" :lines [[\"p1\" 1]] :status \"rejected\" :node \"n2\"}"
                 .to_owned(),
             format!("0 invoke restock {restock}"),
-            format!("1 invoke stock {}", stock_value(1, "")),
+            format!("1 invoke stock {}", stock_read_edn(1, "")),
             format!(
                 "1 ok stock {}",
-                stock_value(1, &format!(":stock {first_read}"))
+                stock_read_edn(1, &format!(":stock {first_read}"))
             ),
-            format!("1 invoke stock {}", stock_value(1, "")),
+            format!("1 invoke stock {}", stock_read_edn(1, "")),
             format!(
                 "1 ok stock {}",
-                stock_value(1, &format!(":stock {second_read}"))
+                stock_read_edn(1, &format!(":stock {second_read}"))
             ),
             format!("0 ok restock {restock}"),
         ];

@@ -60,7 +60,7 @@ impl Operation {
 
     /// Formats the `:f` and `:value` fields. If `include_empty_logs` is true, the result of a poll
     /// also includes the logs that have no new messages.
-    fn format_fields(&self, kind: Kind, lists_empty_logs: bool) -> String {
+    fn format_fields(&self, kind: Kind, include_empty_logs: bool) -> String {
         if let Some(Assignment { key_count, rewinds }) = self.assignment {
             let keys = Vec::from_iter(0..key_count);
             return format!(":f :assign :value {keys:?} :seek-to-beginning? {rewinds}");
@@ -78,7 +78,7 @@ impl Operation {
         let log = |key| {
             let records = self.returned_records().filter(|record| record.key == key);
             let pairs = Vec::from_iter(records.map(|record| [record.offset, record.message]));
-            (lists_empty_logs || !pairs.is_empty()).then(|| format!("{key} {pairs:?} "))
+            (include_empty_logs || !pairs.is_empty()).then(|| format!("{key} {pairs:?} "))
         };
         let poll = self.polled_records.as_ref().map(|_| match kind {
             Kind::Ok => format!("[:poll {{{}}}]", String::from_iter((0..2).filter_map(log))),
@@ -109,8 +109,8 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
             outcome: Kind::Ok,
         });
     }
-    let (key_count, delay) = (rng.random_range(1..=2), rng.random_range(1..12));
-    spans.sort_by_cached_key(|span| span.start + rng.random_range(0..delay));
+    let (key_count, max_delay) = (rng.random_range(1..=2), rng.random_range(1..12));
+    spans.sort_by_cached_key(|span| span.start + rng.random_range(0..max_delay));
     let (mut stored_records, mut positions) = (Vec::<Record>::new(), [[0; 2]; 4]);
     let mut operations = Vec::new();
     for (message, span) in spans.into_iter().enumerate() {
@@ -227,13 +227,17 @@ impl Logs<'_> {
             )
         };
         self.operations.iter().all(|first| {
-            let is_later = |second: &&Operation| {
+            let is_later_on_same_log = |second: &&Operation| {
                 first.span.precedes_in_session(second.span)
                     && first.sent_record.map(|record| record.key)
                         == second.sent_record.map(|record| record.key)
             };
-            let mut later = self.operations.iter().filter(is_later).filter_map(offset);
-            later.all(|later| offset(first) < Some(later))
+            let mut later_offsets = self
+                .operations
+                .iter()
+                .filter(is_later_on_same_log)
+                .filter_map(offset);
+            later_offsets.all(|later_offset| offset(first) < Some(later_offset))
         })
     }
 
@@ -258,12 +262,12 @@ impl Logs<'_> {
                 .returned_records()
                 .filter(|record| record.key == key)
             {
-                let later = self
+                let later_records = self
                     .seen_records
                     .iter()
                     .filter(|record| record.key == key && Some(record.offset) > position);
                 if position.is_some()
-                    && later.map(|record| record.offset).min() != Some(record.offset)
+                    && later_records.map(|record| record.offset).min() != Some(record.offset)
                 {
                     return false;
                 }
@@ -332,7 +336,7 @@ impl Logs<'_> {
 
 /// Generates a random history, and computes the verdict that the checker must return for it.
 pub(super) fn case(_: &str, _: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
-    let (operations, lists_empty_logs) = (generate(rng), rng.random_bool(0.5));
+    let (operations, include_empty_logs) = (generate(rng), rng.random_bool(0.5));
     let successful_operations = operations.iter().filter(|operation| operation.is_ok());
     let logs = Logs {
         operations: &operations,
@@ -351,7 +355,7 @@ pub(super) fn case(_: &str, _: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let spans: Vec<Span> = operations.iter().map(|operation| operation.span).collect();
     Case {
         text: to_edn(&spans, |operation, kind| {
-            operations[operation].format_fields(kind, lists_empty_logs)
+            operations[operation].format_fields(kind, include_empty_logs)
         }),
         verdict: Verdict::from_valid(is_valid),
         // If no send or poll succeeded, the checker has nothing to check.

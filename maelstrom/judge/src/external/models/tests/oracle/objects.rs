@@ -18,8 +18,8 @@ use crate::history::Kind;
 
 /// Returns the functions (`:f` values) that a type of object supports, or `None` if this oracle
 /// does not cover the type. A function that is listed twice is sampled twice as often.
-pub(super) fn functions(model: &str) -> Option<&'static [&'static str]> {
-    Some(match model {
+pub(super) fn functions(object_type: &str) -> Option<&'static [&'static str]> {
+    Some(match object_type {
         "register" => &["write", "write", "read", "read", "cas"],
         "cas-register" => &["write", "read", "cas"],
         "set" => &["add", "read"],
@@ -51,7 +51,7 @@ pub(super) struct Step {
 
 /// Returns every `(next state, result)` pair that `step` can produce from `state`. For every type
 /// of object, a state is represented as a list of numbers.
-fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
+fn apply(object_type: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
     let [value, to] = step.argument;
     let transition_to = |state: Vec<i64>| vec![(state, Vec::new())];
     let remove_at = |index: usize| {
@@ -60,7 +60,7 @@ fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
             vec![state[index]],
         )
     };
-    match (model, step.f) {
+    match (object_type, step.f) {
         (_, "read" | "get") => vec![(state.to_vec(), state.to_vec())],
         (_, "write" | "put") => transition_to(vec![value]),
         (_, "cas") if state == [value] => transition_to(vec![to]),
@@ -84,11 +84,11 @@ fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
 
 /// Returns whether running `steps` in the given order can produce their recorded results. `states`
 /// holds the starting state of each of the two objects.
-fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
+fn can_run(object_type: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
     let Some((step, rest)) = steps.split_first() else {
         return true;
     };
-    apply(model, &states[step.key], step)
+    apply(object_type, &states[step.key], step)
         .into_iter()
         .any(|(state, result)| {
             let mut states = states.clone();
@@ -96,21 +96,21 @@ fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
             step.result
                 .as_ref()
                 .is_none_or(|expected| *expected == result)
-                && can_run(model, &states, rest)
+                && can_run(object_type, &states, rest)
         })
 }
 
-/// A type of object, together with the checker's options.
-struct ConfiguredModel<'a> {
-    model: &'a str,
+/// The oracle for one type of object and one set of checker options.
+struct ObjectOracle<'a> {
+    object_type: &'a str,
     options: &'a Options<'a>,
     /// The initial state of each object.
     initial_state: Vec<i64>,
 }
 
-impl ConfiguredModel<'_> {
+impl ObjectOracle<'_> {
     fn is_register(&self) -> bool {
-        self.model.ends_with("register")
+        self.object_type.ends_with("register")
     }
 
     /// Returns true if every compare-and-set responds with the register's value, even when the
@@ -126,13 +126,20 @@ impl ConfiguredModel<'_> {
     /// Generates random operations, with the results that a faulty server would return. The server
     /// may apply the operations out of real-time order, and it loses some updates.
     fn generate(&self, has_unique_values: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
-        let spans = spans(rng, if self.model.ends_with("queue") { 4 } else { 5 });
+        let spans = spans(
+            rng,
+            if self.object_type.ends_with("queue") {
+                4
+            } else {
+                5
+            },
+        );
         let has_keys = self.options.keys != Some(Keys::None) && rng.random_bool(0.5);
         let mut operations: Vec<Step> = (1..)
             .zip(spans)
             .map(|(number, span)| Step {
                 span,
-                f: functions(self.model).unwrap().choose(rng).unwrap(),
+                f: functions(self.object_type).unwrap().choose(rng).unwrap(),
                 key: usize::from(has_keys && rng.random_bool(0.5)),
                 argument: [if has_unique_values {
                     number
@@ -152,7 +159,7 @@ impl ConfiguredModel<'_> {
                 let register_value = state.first().copied().filter(|_| rng.random_bool(0.8));
                 step.argument[0] = register_value.unwrap_or(1);
             }
-            let outcomes = apply(self.model, state, step);
+            let outcomes = apply(self.object_type, state, step);
             let (next, result) = match (step.f, outcomes.choose(rng).cloned()) {
                 ("drain", _) => (Vec::new(), state.clone()),
                 ("cas", outcome) => {
@@ -201,7 +208,7 @@ impl ConfiguredModel<'_> {
             ("get", Some(digits)) => {
                 format!("{:?}", String::from_iter(digits.iter().map(i64::to_string)))
             }
-            (f, Some(list)) if f == "drain" || self.model == "set" => {
+            (f, Some(list)) if f == "drain" || self.object_type == "set" => {
                 format!("[{}]", String::from_iter(list.iter().map(format_number)))
             }
             (_, Some([first, ..])) => format_number(first),
@@ -264,7 +271,7 @@ impl ConfiguredModel<'_> {
             |a, b| (spans[a].start == spans[b].start && a < b) || precedes(spans[a], spans[b]),
             |order| {
                 can_run(
-                    self.model,
+                    self.object_type,
                     &states,
                     &Vec::from_iter(order.iter().map(|index| &steps[*index])),
                 )
@@ -302,7 +309,7 @@ impl ConfiguredModel<'_> {
     /// Returns the expected verdict under the consistency model `name`.
     fn verdict(&self, name: &str, steps: &[Step]) -> Verdict {
         let OrderConstraint { precedes, is_exact } = OrderConstraint::for_model(name);
-        match self.model {
+        match self.object_type {
             "counter" if name == "eventual" => {
                 eventual::counter_verdict(steps, self.initial_state[0])
             }
@@ -359,12 +366,12 @@ impl OrderConstraint {
 }
 
 /// Generates a random history and computes its expected verdict.
-pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
+pub(super) fn case(object_type: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let initial = options.initial.as_int();
-    let configured_model = ConfiguredModel {
-        model,
+    let oracle = ObjectOracle {
+        object_type,
         options,
-        initial_state: Vec::from_iter(initial.or((model == "counter").then_some(0))),
+        initial_state: Vec::from_iter(initial.or((object_type == "counter").then_some(0))),
     };
     let mut consistency_models: Vec<&str> =
         options.consistency.iter().map(String::as_str).collect();
@@ -374,22 +381,21 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     // For some consistency models, trying every order cannot prove a violation. For those models,
     // register operations are checked as transactions instead. That check requires every written
     // value to be unique.
-    let is_checked_as_transactions = configured_model.is_register()
+    let is_checked_as_transactions = oracle.is_register()
         && consistency_models
             .iter()
             .any(|name| !OrderConstraint::for_model(name).is_exact);
-    let operations =
-        configured_model.generate(is_checked_as_transactions || rng.random_bool(0.6), rng);
+    let operations = oracle.generate(is_checked_as_transactions || rng.random_bool(0.6), rng);
     let spans: Vec<Span> = operations.iter().map(|operation| operation.span).collect();
     let steps: Vec<Step> = operations
         .iter()
-        .flat_map(|operation| configured_model.split_into_steps(operation))
+        .flat_map(|operation| oracle.split_into_steps(operation))
         .collect();
     let is_indeterminate =
         |f| (steps.iter()).any(|step| step.f == f && step.span.outcome == Kind::Info);
     let is_eventual = consistency_models.contains(&"eventual");
     // The checker may return an unknown verdict if the history has too few reads of an object.
-    let has_too_few_reads = |step: &Step| match model {
+    let has_too_few_reads = |step: &Step| match object_type {
         "set" => !eventual::is_set_tested(&steps, step.key, is_eventual),
         "counter" => is_eventual && eventual::final_reads(&steps, step.key).next().is_none(),
         _ => false,
@@ -397,16 +403,11 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     Case {
         text: to_edn(&spans, |operation, kind| {
             let step = &operations[operation];
-            format_keyed_fields(
-                options,
-                step.key,
-                step.f,
-                &configured_model.format_value(step, kind),
-            )
+            format_keyed_fields(options, step.key, step.f, &oracle.format_value(step, kind))
         }),
         verdict: consistency_models
             .iter()
-            .map(|name| configured_model.verdict(name, &steps))
+            .map(|name| oracle.verdict(name, &steps))
             .max()
             .unwrap(),
         may_be_unknown: is_indeterminate("drain")

@@ -49,10 +49,10 @@ struct Read {
 struct Relation([u8; 8]);
 
 impl Relation {
-    fn from_predicate(nodes: &[usize], relates: impl Fn(usize, usize) -> bool) -> Relation {
+    fn from_predicate(txns: &[usize], is_related: impl Fn(usize, usize) -> bool) -> Relation {
         let mut rows = [0; 8];
-        for (&a, &b) in nodes.iter().flat_map(|a| nodes.iter().map(move |b| (a, b))) {
-            rows[a] |= u8::from(a != b && relates(a, b)) << b;
+        for (&a, &b) in txns.iter().flat_map(|a| txns.iter().map(move |b| (a, b))) {
+            rows[a] |= u8::from(a != b && is_related(a, b)) << b;
         }
         Relation(rows)
     }
@@ -115,7 +115,7 @@ impl TxnHistory {
 
     /// Returns the value of `key` after a series of writes. The transactions in `writers` write
     /// first, and the values in `own_writes` are written last.
-    fn value(&self, writers: &[usize], key: usize, own_writes: &[usize]) -> Vec<usize> {
+    fn value_after(&self, writers: &[usize], key: usize, own_writes: &[usize]) -> Vec<usize> {
         let written_values = writers
             .iter()
             .flat_map(|txn| self.written_values(*txn, key, usize::MAX));
@@ -143,23 +143,23 @@ impl TxnHistory {
 
     /// Finds the version that each read observed. A read may observe only transactions that precede
     /// its own transaction in `order`. Returns `None` if some read matches no such version.
-    fn committed_reads(&self, order: &[usize]) -> Option<Vec<Read>> {
+    fn find_observed_versions(&self, order: &[usize]) -> Option<Vec<Read>> {
         let mut reads = Vec::new();
         for (txn, step, &Step { key, ref value, .. }) in self.reads() {
-            let earlier = self.writers(
+            let earlier_writers = self.writers(
                 &order[..order.iter().position(|candidate| *candidate == txn)?],
                 key,
             );
             let own_writes = self.written_values(txn, key, step);
             // If the transaction has already written the key, that write follows all earlier
             // versions. The read must then reflect all of those versions.
-            let min_versions = if own_writes.is_empty() {
+            let min_version_count = if own_writes.is_empty() {
                 0
             } else {
-                earlier.len()
+                earlier_writers.len()
             };
-            let version_count = (min_versions..=earlier.len())
-                .find(|n| self.value(&earlier[..*n], key, &own_writes) == *value)?;
+            let version_count = (min_version_count..=earlier_writers.len())
+                .find(|n| self.value_after(&earlier_writers[..*n], key, &own_writes) == *value)?;
             // If a transaction reads a register that it has already written, the read observes no
             // other transaction.
             if self.is_list || own_writes.is_empty() {
@@ -206,7 +206,7 @@ impl TxnHistory {
                 // the final list.
                 return BTreeSet::from_iter(&read.value).len() == read.value.len()
                     && self
-                        .value(order, read.key, &[])
+                        .value_after(order, read.key, &[])
                         .starts_with(&committed_values);
             }
             // Suppose that transaction B reads the last value that transaction A wrote to a
@@ -215,7 +215,7 @@ impl TxnHistory {
                 .iter()
                 .all(|earlier_step| earlier_step.key != read.key);
             let reads_last_write = !committed_values.is_empty()
-                && self.value(&writers, read.key, &[]) == committed_values;
+                && self.value_after(&writers, read.key, &[]) == committed_values;
             !(is_first_access && reads_last_write && self.writes_key(txn, read.key, usize::MAX))
                 || position(writers[0]) <= position(txn)
         })
@@ -252,7 +252,7 @@ impl TxnHistory {
         if name == "read-uncommitted" {
             return self.has_no_dirty_write(order);
         }
-        let Some(reads) = self.committed_reads(order) else {
+        let Some(reads) = self.find_observed_versions(order) else {
             return false;
         };
         // A history has at most three keys.
@@ -306,8 +306,8 @@ impl TxnHistory {
         match name {
             "read-committed" => true,
             "cursor-stability" => reads.iter().all(|read| {
-                let later = &self.steps[read.txn][read.step..];
-                !later
+                let later_steps = &self.steps[read.txn][read.step..];
+                !later_steps
                     .iter()
                     .any(|step| !step.is_read && step.key == read.key)
                     || read_sees(read, commit_order)
@@ -364,25 +364,25 @@ impl TxnHistory {
     /// incomplete, and a read occasionally returns a wrong value.
     fn generate(is_list: bool, rng: &mut ChaCha8Rng) -> TxnHistory {
         let spans = spans(rng, 5);
-        let (count, keys) = (spans.len(), rng.random_range(1..=3));
+        let (txn_count, key_count) = (spans.len(), rng.random_range(1..=3));
         let mut txns = TxnHistory {
             is_list,
             spans,
             steps: Vec::new(),
         };
-        for txn in 0..count {
+        for txn in 0..txn_count {
             let steps = (1..=rng.random_range(1..=4)).map(|step| Step {
                 is_read: rng.random_bool(0.5),
-                key: rng.random_range(0..keys),
+                key: rng.random_range(0..key_count),
                 value: vec![10 * txn + step],
             });
             txns.steps.push(steps.collect());
         }
-        let mut order: Vec<usize> = (0..count)
+        let mut order: Vec<usize> = (0..txn_count)
             .filter(|txn| txns.spans[*txn].outcome != Kind::Fail || rng.random_bool(0.2))
             .collect();
         order.sort_by_cached_key(|txn| txns.spans[*txn].start + rng.random_range(0..12));
-        for txn in 0..count {
+        for txn in 0..txn_count {
             let earlier = order.iter().copied().take_while(|other| *other != txn);
             let mut snapshot: Vec<usize> = earlier.filter(|_| rng.random_bool(0.75)).collect();
             for step in 0..txns.steps[txn].len() {
@@ -390,10 +390,11 @@ impl TxnHistory {
                 if rng.random_bool(0.1) {
                     snapshot = order[..rng.random_range(0..=order.len())].to_vec();
                 }
-                let mut value = txns.value(&snapshot, key, &txns.written_values(txn, key, step));
+                let mut value =
+                    txns.value_after(&snapshot, key, &txns.written_values(txn, key, step));
                 if rng.random_bool(0.02) {
                     value.pop();
-                    value.push(10 * rng.random_range(0..count) + rng.random_range(1..3));
+                    value.push(10 * rng.random_range(0..txn_count) + rng.random_range(1..3));
                 }
                 if is_read {
                     txns.steps[txn][step].value = value;
