@@ -26,7 +26,7 @@ fn simulate(challenge: &str, step: &str, commands: &str) -> RunResponse {
 }
 
 #[test]
-fn correct_steps_pass_and_final_solutions_report_state() {
+fn correct_steps_are_valid_and_final_solutions_report_their_state() {
     for challenge in catalog::all() {
         // The summary of a deliberately flawed step contains the word "Wrong".
         let is_correct = |step: &&catalog::Step| !step.summary.contains("Wrong");
@@ -73,7 +73,7 @@ fn partition_loses_values_with_flooding_but_not_with_retries() {
 /// `maelstrom` model, so a request for that model must report the same latency. In the `independent` model, messages do
 /// not queue behind each other, so the latency is lower.
 #[test]
-fn maelstrom_network_matches_default_simulation_latency() {
+fn maelstrom_network_model_has_same_latency_as_plain_simulation() {
     let max_latency_ms = |network: &str| {
         let request = json!({
             "challenge": "broadcast", "step": "flood", "network": network, "brief": true,
@@ -121,7 +121,7 @@ fn command_does_not_affect_earlier_messages() {
 }
 
 #[test]
-fn invalid_request_error_lists_valid_choices() {
+fn error_for_invalid_request_lists_valid_choices() {
     let broadcast = RunRequest::for_challenge("broadcast");
     let cases = [
         (

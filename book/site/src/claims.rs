@@ -27,20 +27,20 @@ pub fn check(
         "cannot find the module {}",
         wasm_module.display()
     );
-    let mut node_process = Command::new("node")
+    let mut nodejs_process = Command::new("node")
         .arg(repository.join("book/site/claims.mjs"))
         .arg(wasm_module)
         .stdin(Stdio::piped())
         .spawn()
         .context("cannot run `node`: building the book needs Node.js 20 or later")?;
-    let mut stdin = node_process
+    let mut stdin = nodejs_process
         .stdin
         .take()
         .context("`node` has no standard input")?;
     let write_result = stdin.write_all(input.to_string().as_bytes());
     drop(stdin);
     ensure!(
-        node_process.wait()?.success(),
+        nodejs_process.wait()?.success(),
         "the lessons do not match the simulator in {}",
         wasm_module.display()
     );

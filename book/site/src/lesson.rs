@@ -408,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_heading_run_or_step_is_an_error() {
+    fn unknown_headings_scenarios_and_steps_are_errors() {
         let error_message = |text: &str, lesson_toml: &str| {
             format!("{:#}", render_test_lesson(text, lesson_toml).unwrap_err())
         };

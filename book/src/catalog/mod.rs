@@ -50,7 +50,7 @@ pub struct Step {
     pub commands: String,
     /// Creates a node factory. Each run gets its own factory, so that runs do not share durable state.
     #[serde(skip)]
-    new_node_factory: Rc<dyn Fn() -> MakeNode>,
+    create_node_factory: Rc<dyn Fn() -> MakeNode>,
 }
 
 /// The parameters of a run: cluster size, client load, latency and duration.
@@ -121,13 +121,13 @@ impl Step {
         Step::with_node_factory(name, summary, setting, move || Rc::clone(&make_node))
     }
 
-    /// Creates a step that calls `new_node_factory` once per run. The resulting factory can own disks or other
+    /// Creates a step that calls `create_node_factory` once per run. The resulting factory can own disks or other
     /// resources that survive node restarts.
     fn with_node_factory(
         name: &str,
         summary: &str,
         setting: Setting,
-        new_node_factory: impl Fn() -> MakeNode + 'static,
+        create_node_factory: impl Fn() -> MakeNode + 'static,
     ) -> Step {
         Step {
             name: name.to_owned(),
@@ -135,7 +135,7 @@ impl Step {
             summary: summary.to_owned(),
             setting,
             commands: String::new(),
-            new_node_factory: Rc::new(new_node_factory),
+            create_node_factory: Rc::new(create_node_factory),
         }
     }
 
@@ -155,7 +155,7 @@ impl Step {
 
     /// Creates the node factory for a new run.
     pub(crate) fn node_factory(&self) -> MakeNode {
-        (self.new_node_factory)()
+        (self.create_node_factory)()
     }
 }
 

@@ -80,6 +80,7 @@ impl Drawing<'_> {
 
     /// Draws a lane's labels. This is done after the messages are drawn, so that no arrow covers a label.
     fn draw_labels(&mut self, index: usize, lane: &Lane) {
+        // `across` returns the lane's y coordinate.
         let (canvas, y) = (&mut self.canvas, LANES.across(index));
         let value = &self.scene.value;
         let Some(received_at) = lane.received_at else {
@@ -102,8 +103,8 @@ impl Drawing<'_> {
             canvas.svg.text("waits-text middle halo", position, &text);
         }
         if lane.is_origin {
-            let request = canvas.point_on_lane(index, received_at);
-            LANES.dot(&mut canvas.svg, "request", request);
+            let request_point = canvas.point_on_lane(index, received_at);
+            LANES.dot(&mut canvas.svg, "request", request_point);
             let text = format!("a client sends {value}");
             let position = (start_x - 6.0, y - HALF_BAR_HEIGHT - 10.0);
             canvas.svg.text("halo", position, &text);

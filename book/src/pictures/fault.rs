@@ -72,7 +72,8 @@ impl Fault {
         for &(lane, label) in &self.partition_lines {
             LANES.partition_line(&mut canvas.svg, lane, start_x..end_x);
             // Put the label just above the line, which runs halfway between the two lanes.
-            let position = (end_x - 10.0, LANES.across(lane) + LANES.pitch / 2.0 - 8.0);
+            let line_y = LANES.across(lane) + LANES.pitch / 2.0;
+            let position = (end_x - 10.0, line_y - 8.0);
             canvas.svg.text("fault-text end halo", position, label);
         }
     }

@@ -123,12 +123,14 @@ impl Logs {
             .0
             .max(ENTRY_WIDTH_PER_CHAR * max_text_len.unwrap_or(0) as f64);
         let max_visible = (available_width / (width + ENTRY_GAP)) as usize;
-        let hidden_count = match self.from_index {
+        let skipped_count = match self.from_index {
             Some(_) => 0,
             None => entries.len().saturating_sub(max_visible),
         };
-        for (position, (index, entry)) in
-            entries[hidden_count..].iter().take(max_visible).enumerate()
+        for (position, (index, entry)) in entries[skipped_count..]
+            .iter()
+            .take(max_visible)
+            .enumerate()
         {
             // A node without a log reports no commit index. All its values are drawn as committed.
             let is_committed = state.committed.is_none() || state.is_committed(*index);

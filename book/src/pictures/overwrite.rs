@@ -88,25 +88,25 @@ impl Overwrite {
         let commit_position = reports
             .iter()
             .position(|report| report.state.is_committed(index))?;
-        let commit_report = &reports[commit_position];
-        let entry = commit_report.state.entry(index)?;
-        let (replace_report, conflicting_entry) = reports[commit_position..]
+        let report_of_commit = &reports[commit_position];
+        let entry = report_of_commit.state.entry(index)?;
+        let (report_of_replacement, conflicting_entry) = reports[commit_position..]
             .iter()
-            .filter(|report| report.node == commit_report.node)
+            .filter(|report| report.node == report_of_commit.node)
             .filter_map(|report| Some((report, report.state.entry(index)?)))
             .find(|(_, other)| *other != entry)?;
-        let (append_report, conflict_report) = (
+        let (report_of_append, report_of_conflict) = (
             first_report_with(entry)?,
             first_report_with(conflicting_entry)?,
         );
         let completion = run
             .history()
-            .completion(triggering_write(run, append_report)?)?;
+            .completion(triggering_write(run, report_of_append)?)?;
         let is_acknowledged = completion.kind == Kind::Ok
-            && completion.time.as_micros() as i64 >= commit_report.at_us;
-        let is_in_order = append_report.at_us < conflict_report.at_us
-            && conflict_report.at_us < commit_report.at_us;
-        if !is_acknowledged || !is_in_order || triggering_write(run, conflict_report).is_none() {
+            && completion.time.as_micros() as i64 >= report_of_commit.at_us;
+        let is_in_order = report_of_append.at_us < report_of_conflict.at_us
+            && report_of_conflict.at_us < report_of_commit.at_us;
+        if !is_acknowledged || !is_in_order || triggering_write(run, report_of_conflict).is_none() {
             return None;
         }
         let stage = |report: &StateReport<'_>, action: String| Stage {
@@ -117,17 +117,17 @@ impl Overwrite {
         Some(Overwrite {
             index,
             stages: [
-                stage(append_report, format!("appends {entry}")),
+                stage(report_of_append, format!("appends {entry}")),
                 stage(
-                    conflict_report,
+                    report_of_conflict,
                     format!("appends {conflicting_entry}\nat the same index"),
                 ),
                 stage(
-                    commit_report,
+                    report_of_commit,
                     format!("commits {entry},\nand acknowledges it"),
                 ),
                 stage(
-                    replace_report,
+                    report_of_replacement,
                     format!("replaces {entry}\nwith {conflicting_entry}"),
                 ),
             ],
@@ -171,14 +171,14 @@ impl Stage {
     }
 }
 
-/// Returns the client write that caused the append in `append_report`, or `None` if the cause is not a write.
+/// Returns the client write that caused the append in `report_of_append`, or `None` if the cause is not a write.
 ///
 /// The reported states do not link entries to client operations, so this function assumes that the cause is the last
 /// invocation before the report.
-fn triggering_write<'a>(run: &'a Run, append_report: &StateReport<'_>) -> Option<&'a Operation> {
+fn triggering_write<'a>(run: &'a Run, report_of_append: &StateReport<'_>) -> Option<&'a Operation> {
     run.history()
         .iter()
         .filter(|operation| operation.is_client() && operation.kind == Kind::Invoke)
-        .rfind(|invocation| invocation.time.as_micros() as i64 <= append_report.at_us)
+        .rfind(|invocation| invocation.time.as_micros() as i64 <= report_of_append.at_us)
         .filter(|invocation| invocation.f == "write")
 }

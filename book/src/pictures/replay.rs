@@ -139,23 +139,25 @@ fn format_section(title: &str, rows: Vec<String>) -> Option<String> {
     (!rows.is_empty()).then(|| format!("\n{title}\n  {}", rows.join("\n  ")))
 }
 
-fn describe_scenario(run: &LessonRun, step: &str) -> String {
+fn describe_scenario(lesson_run: &LessonRun, step: &str) -> String {
     let parts = [
-        run.nodes.map(|count| match count {
+        lesson_run.nodes.map(|count| match count {
             1 => "1 node".to_owned(),
             _ => format!("{count} nodes"),
         }),
         // Omit rates below 1 op/s. A lesson uses such a rate only to turn off the generated load, which leaves just the
         // scheduled requests.
-        run.rate
+        lesson_run
+            .rate
             .filter(|rate| *rate >= 1.0)
             .map(|rate| format!("{rate} ops/s")),
-        run.latency_ms.map(|ms| format!("{ms} ms latency")),
-        run.seconds.map(|seconds| format!("{seconds} s")),
-        (!run.faults.is_empty()).then(|| format!("faults: {}", run.faults.join(", "))),
+        lesson_run.latency_ms.map(|ms| format!("{ms} ms latency")),
+        lesson_run.seconds.map(|seconds| format!("{seconds} s")),
+        (!lesson_run.faults.is_empty())
+            .then(|| format!("faults: {}", lesson_run.faults.join(", "))),
         // A *shrunk* run is a failing run that has been minimized.
-        run.shrunk.as_ref().map(|_| "shrunk".to_owned()),
-        (run.network() == Network::Independent)
+        lesson_run.shrunk.as_ref().map(|_| "shrunk".to_owned()),
+        (lesson_run.network() == Network::Independent)
             .then(|| "messages delivered independently".to_owned()),
     ];
     let parts: Vec<String> = parts.into_iter().flatten().collect();
@@ -163,8 +165,9 @@ fn describe_scenario(run: &LessonRun, step: &str) -> String {
 }
 
 /// Formats the commands of the schedule. If a command sends a request, the response appears on the next line.
-fn schedule_lines(run: &LessonRun, table: &MessageTable) -> Vec<String> {
-    run.commands
+fn schedule_lines(lesson_run: &LessonRun, table: &MessageTable) -> Vec<String> {
+    lesson_run
+        .commands
         .lines()
         .filter_map(|line| serde_json::from_str::<Map<String, Json>>(line).ok())
         .map(|mut command| {

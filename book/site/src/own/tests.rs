@@ -66,8 +66,8 @@ fn every_challenge_has_a_task_and_hints() {
 /// the npm packages are missing.
 fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
     let folder = repository().join("book/own");
-    let has_node = Command::new("node").arg("--version").output().is_ok();
-    if !has_node || !repository().join("book/node_modules").is_dir() {
+    let has_nodejs = Command::new("node").arg("--version").output().is_ok();
+    if !has_nodejs || !repository().join("book/node_modules").is_dir() {
         eddy_bench::skip::skipped("nodes in JavaScript need Node.js and `npm ci --prefix book`");
         return None;
     }
@@ -83,13 +83,13 @@ fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
 /// Runs a sample solution in the simulator, as the editor page does. Returns the simulator's final response, or `None`
 /// if Node.js or the npm packages are missing.
 fn simulate(name: &str, request: &Json) -> Option<Json> {
-    let mut node_process = solution_command(name, &[])?
+    let mut nodejs_process = solution_command(name, &[])?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    let mut input = node_process.stdin.take().unwrap();
-    let mut output = BufReader::new(node_process.stdout.take().unwrap()).lines();
+    let mut input = nodejs_process.stdin.take().unwrap();
+    let mut output = BufReader::new(nodejs_process.stdout.take().unwrap()).lines();
     let mut conversation = Conversation::default();
     let mut response = conversation.handle_line(&request.to_string());
     // A response whose first JSON key is `at` is a batch of events for the nodes. Any other response ends the run.
@@ -98,7 +98,7 @@ fn simulate(name: &str, request: &Json) -> Option<Json> {
         response = conversation.handle_line(&output.next().unwrap().unwrap());
     }
     drop(input);
-    assert!(node_process.wait().unwrap().success());
+    assert!(nodejs_process.wait().unwrap().success());
     Some(serde_json::from_str(&response).unwrap())
 }
 
