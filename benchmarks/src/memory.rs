@@ -41,14 +41,14 @@ pub enum IsolatedMetric {
     PendingCalls,
     /// The peak memory of a simulation, in MiB. The simulation runs until the nodes have sent a given number of
     /// messages.
-    LongSimulation,
+    SimulationPeak,
 }
 
 impl FromStr for IsolatedMetric {
     type Err = String;
 
     fn from_str(name: &str) -> Result<IsolatedMetric, String> {
-        [IsolatedMetric::PendingCalls, IsolatedMetric::LongSimulation]
+        [IsolatedMetric::PendingCalls, IsolatedMetric::SimulationPeak]
             .into_iter()
             .find(|metric| metric.name() == name)
             .ok_or_else(|| format!("unknown metric {name}"))
@@ -59,23 +59,28 @@ impl IsolatedMetric {
     fn name(self) -> &'static str {
         match self {
             IsolatedMetric::PendingCalls => "pending-calls",
-            IsolatedMetric::LongSimulation => "long-simulation",
+            IsolatedMetric::SimulationPeak => "long-simulation",
         }
     }
 
-    /// Measures the metric in this process. `messages` is the number of messages to simulate, and matters only for
-    /// `LongSimulation`.
-    pub fn measure(self, messages: u64) -> Result<f64> {
+    /// Measures the metric in this process. `message_count` is the number of messages to simulate, and matters only for
+    /// `SimulationPeak`.
+    pub fn measure(self, message_count: u64) -> Result<f64> {
         match self {
             IsolatedMetric::PendingCalls => bytes_per_pending_call(),
-            IsolatedMetric::LongSimulation => simulation_peak_mib(messages),
+            IsolatedMetric::SimulationPeak => simulation_peak_mib(message_count),
         }
     }
 
     /// Measures the metric in a child process.
-    fn measure_in_child(self, messages: u64) -> Result<f64> {
+    fn measure_in_child(self, message_count: u64) -> Result<f64> {
         let mut command = current_exe_command()?;
-        command.args(["--alone", self.name(), "--messages", &messages.to_string()]);
+        command.args([
+            "--alone",
+            self.name(),
+            "--messages",
+            &message_count.to_string(),
+        ]);
         let output = command.output().context("restarting this program")?;
         let stderr = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "{}: {stderr}", self.name());
@@ -87,23 +92,23 @@ impl IsolatedMetric {
     }
 }
 
-/// Measures memory use and adds the results to the table. `messages` is the number of messages in the long simulation.
-/// On systems other than Linux, this function only prints a note.
+/// Measures memory use and adds the results to the table. `message_count` is the number of messages in the long
+/// simulation. On systems other than Linux, this function only prints a note.
 ///
 /// # Errors
 ///
 /// Returns an error if a child process fails, or `/proc/self/status` cannot be read.
-pub fn measure(table: &mut Table, messages: u64) -> Result<()> {
+pub fn measure(table: &mut Table, message_count: u64) -> Result<()> {
     if !cfg!(target_os = "linux") {
         println!("memory: skipped, because it needs /proc on Linux");
         return Ok(());
     }
-    let bytes = IsolatedMetric::PendingCalls.measure_in_child(messages)?;
+    let bytes = IsolatedMetric::PendingCalls.measure_in_child(message_count)?;
     let label = "memory per pending call, each in its own task";
     table.add_row(label, "bytes", &[bytes], Target::None);
-    let short_run_mib = IsolatedMetric::LongSimulation.measure_in_child(messages / 10)?;
-    let long_run_mib = IsolatedMetric::LongSimulation.measure_in_child(messages)?;
-    let label = format!("peak memory of a simulation of {messages} messages");
+    let short_run_mib = IsolatedMetric::SimulationPeak.measure_in_child(message_count / 10)?;
+    let long_run_mib = IsolatedMetric::SimulationPeak.measure_in_child(message_count)?;
+    let label = format!("peak memory of a simulation of {message_count} messages");
     table.add_row(&label, "MiB", &[long_run_mib], Target::None);
     let label = "  relative to one with a tenth of the messages";
     table.add_row(
@@ -128,10 +133,10 @@ pub fn proc_status_bytes(field: &str) -> Result<u64> {
     Ok(kib * 1024)
 }
 
-fn simulation_peak_mib(messages: u64) -> Result<f64> {
+fn simulation_peak_mib(message_count: u64) -> Result<f64> {
     // A run ends after its last client operation, which can be somewhat before the time limit. Add 5% to the limit, so
     // that the nodes still have time to send all the messages.
-    let duration = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
+    let duration = Duration::from_millis(message_count.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
     let rate = OPERATIONS / duration.as_secs_f64();
     // Once per `interval`, a `Chatter` node sends messages to other nodes. `receivers` is the number of those nodes.
     let run = Simulation::new(1)
@@ -144,7 +149,7 @@ fn simulation_peak_mib(messages: u64) -> Result<f64> {
         bail!("the simulation aborted: {failure:#}");
     }
     let sent = run.journal().servers.sent;
-    ensure!(sent >= messages, "only {sent} messages");
+    ensure!(sent >= message_count, "only {sent} messages");
     Ok(proc_status_bytes("VmHWM")? as f64 / f64::from(1 << 20))
 }
 

@@ -21,17 +21,17 @@ use crate::program_path;
 /// Returns an error if the `broadcast` binary is missing, or if a run is not valid.
 pub fn measure(table: &mut Table, seed_count: u32) -> Result<()> {
     for (name, variant) in [("tree", Variant::Tree), ("rounds", Variant::Rounds)] {
-        let mut differences = Vec::new();
+        let mut percent_differences = Vec::new();
         for seed in 0..u64::from(seed_count) {
             let real_time_test =
                 broadcast_test(seed).command(program_path("broadcast")?, ["--strategy", name]);
             let simulated_test =
                 broadcast_test(seed).simulated(move |cx: &Context| variant.node(cx));
             let ratio = messages_per_op(real_time_test)? / messages_per_op(simulated_test)?;
-            differences.push(100.0 * (ratio - 1.0).abs());
+            percent_differences.push(100.0 * (ratio - 1.0).abs());
         }
         let title = format!("broadcast {name}: msgs/op, real time against simulation");
-        table.add_row(&title, "% off", &differences, Target::AtMost(10.0));
+        table.add_row(&title, "% off", &percent_differences, Target::AtMost(10.0));
     }
     Ok(())
 }

@@ -28,14 +28,14 @@ const SATURATING_RATE: f64 = 1e6;
 const KEYS: u64 = 100;
 
 /// Measures the named programs, or both lin-kv and kafka if `names` is empty, and prints one table per program. A table
-/// has one row per entry of `client_counts`, and each row shows the medians of `rounds` runs.
+/// has one row per entry of `client_counts`, and each row shows the medians of `run_count` runs.
 ///
 /// Clients run in a closed loop: each client waits for a response before sending its next request.
 ///
 /// # Errors
 ///
 /// Returns an error if a name is unknown, a program is missing, or a run fails.
-pub fn measure(names: &[String], client_counts: &[usize], rounds: u32) -> Result<()> {
+pub fn measure(names: &[String], client_counts: &[usize], run_count: u32) -> Result<()> {
     let programs: [(&str, usize, AnyWorkload); 2] = [
         ("lin-kv", 5, Arc::new(MainPhaseOnly(Arc::new(LinKv)))),
         ("kafka", 3, Arc::new(MainPhaseOnly(Arc::new(Kafka)))),
@@ -57,7 +57,7 @@ pub fn measure(names: &[String], client_counts: &[usize], rounds: u32) -> Result
         println!("|---|---|---|---|---|---|---|---|---|");
         for &clients in client_counts {
             let runs =
-                (0..rounds).map(|round| measure_run(&workload, name, node_count, clients, round));
+                (0..run_count).map(|seed| measure_run(&workload, name, node_count, clients, seed));
             let runs: Vec<Metrics> = runs.collect::<Result<_>>()?;
             let median_of =
                 |metric: fn(&Metrics) -> f64| median(&runs.iter().map(metric).collect::<Vec<_>>());

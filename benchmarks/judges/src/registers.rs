@@ -213,16 +213,16 @@ fn stale_value(calls: &[Call], failed: &[bool], read: Call) -> Option<u32> {
             }
         }
     }
-    let overwrite_invoked_at = |value: u32| {
-        let other = latest_writes
+    let start_of_latest_overwrite = |value: u32| {
+        let overwrite = latest_writes
             .iter()
             .flatten()
-            .find(|(_, other)| *other != value);
-        other.map_or(0, |(invoked_at, _)| *invoked_at)
+            .find(|(_, written_value)| *written_value != value);
+        overwrite.map_or(0, |(invoked_at, _)| *invoked_at)
     };
     let stale_values = last_return_by_value.into_iter();
     let stale_values =
-        stale_values.filter(|&(value, returned_at)| returned_at < overwrite_invoked_at(value));
+        stale_values.filter(|&(value, returned_at)| returned_at < start_of_latest_overwrite(value));
     stale_values
         .max_by_key(|(_, returned_at)| *returned_at)
         .map(|(value, _)| value)

@@ -8,6 +8,9 @@ use eddy::history::Kind;
 use super::pool::{KeyPool, Rng};
 use super::{Request, Service};
 
+const KEY_COUNT: u64 = 10;
+const MAX_WRITES_PER_KEY: u64 = 16;
+
 /// Generates a transaction of 1 to 4 micro-operations. `write_function` is the name of the write micro-operation, such
 /// as `append`.
 fn generate_txn(pool: &mut KeyPool, write_function: &str, rng: &mut Rng) -> Request {
@@ -50,7 +53,7 @@ impl Lists {
     /// Creates an empty store. On average, one in `reads_per_stale_read` reads is stale. Zero disables stale reads.
     pub fn new(reads_per_stale_read: u64) -> Lists {
         Lists {
-            pool: KeyPool::new(10, 16),
+            pool: KeyPool::new(KEY_COUNT, MAX_WRITES_PER_KEY),
             lists: BTreeMap::new(),
             reads_per_stale_read,
         }
@@ -92,7 +95,7 @@ impl Registers {
     /// Creates empty registers.
     pub fn new() -> Registers {
         Registers {
-            pool: KeyPool::new(10, 16),
+            pool: KeyPool::new(KEY_COUNT, MAX_WRITES_PER_KEY),
             values: BTreeMap::new(),
         }
     }

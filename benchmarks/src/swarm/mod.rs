@@ -61,7 +61,7 @@ struct FoundFlaw<'a> {
     node: &'a ProgramUnderTest,
     seed: u64,
     /// How long the swarm took to find the flaw.
-    seconds: f64,
+    search_seconds: f64,
 }
 
 /// Tests the programs that `names` selects, and adds the results to the table. Each name identifies a flaw or a correct
@@ -165,7 +165,7 @@ fn find_flaws<'a>(
         found_flaws.extend(search.bug_seed().map(|seed| FoundFlaw {
             node,
             seed,
-            seconds: search.seconds,
+            search_seconds: search.seconds,
         }));
     }
     if !flawed_nodes.is_empty() {
@@ -227,7 +227,7 @@ fn find_stale_read(table: &mut Table) -> Result<()> {
     };
     if let [flaw] = &find_flaws(table, "old stale read", &[node])?[..] {
         let label = "time to find the old stale read";
-        table.add_row(label, "s", &[flaw.seconds], Target::AtMost(30.0));
+        table.add_row(label, "s", &[flaw.search_seconds], Target::AtMost(30.0));
     }
     Ok(())
 }
